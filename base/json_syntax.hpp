@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,8 +12,6 @@ namespace rollcall {
 /// Returns the code unit of the escape \uXXXX at this offset. Requires `at <= text.size()`.
 std::optional<unsigned> escaped_code_unit(std::string_view text, std::size_t at);
 
-std::string_view without_byte_order_mark(std::string_view text);
-
 /// Replaces each half of a surrogate pair without the other by U+FFFD, an escape of the same
 /// length. Returns `text` itself if there is none; otherwise `space` holds the result.
 std::string_view without_half_pairs(std::string_view text, std::string& space);
@@ -22,9 +19,7 @@ std::string_view without_half_pairs(std::string_view text, std::string& space);
 /// Returns "line 3, column 7". Columns are characters, as editors count them.
 std::string json_position(std::string_view text, std::size_t at, std::size_t first_line = 1);
 
-enum class json_fault : std::uint8_t { syntax, incomplete, extra_data, too_deep };
-
-/// Guesses the cause of an error from the text at the offset where the parser stopped.
-std::string json_cause(std::string_view text, std::size_t at, json_fault);
+/// The error after that position.
+inline constexpr const char* not_json = "the text must be one valid JSON value in UTF-8";
 
 } // namespace rollcall

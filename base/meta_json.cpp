@@ -41,7 +41,7 @@ public:
     if (read_value(root, 0)) {
       skip_space();
       if (at_ == text_.size()) return meta{root};
-      fail(json_fault::extra_data);
+      fail();
     }
     return detail::meta_access::invalid(code_, json_position(text_, at_) + ": " + problem_);
   }
@@ -52,9 +52,7 @@ private:
     problem_ = std::move(problem);
     return false;
   }
-  bool fail(json_fault fault = json_fault::syntax) {
-    return fail(errc::bad_meta, json_cause(text_, at_, fault));
-  }
+  bool fail() { return fail(errc::bad_meta, not_json); }
   /// Counts bytes that the encoding needs at least. This bounds the memory of the tree.
   bool count(std::size_t bytes) {
     size_ += bytes;
@@ -133,7 +131,7 @@ private:
   /// Requires that the opening quote has been read.
   bool read_string(std::string& to) {
     while (!accept('"')) {
-      if (at_ == text_.size()) return fail(json_fault::incomplete);
+      if (at_ == text_.size()) return fail();
       const auto before = to.size();
       if (text_[at_] == '\\') {
         if (!read_escape(to)) return false;
@@ -162,7 +160,7 @@ private:
       }
       return true;
     }
-    if (at_ + 1 == text_.size()) return fail(json_fault::incomplete);
+    if (at_ + 1 == text_.size()) return fail();
     constexpr std::string_view written = "\"\\/bfnrt", meant = "\"\\/\b\f\n\r\t";
     const auto which = written.find(text_[at_ + 1]);
     if (which == written.npos)
@@ -215,8 +213,6 @@ private:
 
 } // namespace
 
-meta meta::from_json(std::string_view json) {
-  return meta_json_parser{without_byte_order_mark(json)}.parse();
-}
+meta meta::from_json(std::string_view json) { return meta_json_parser{json}.parse(); }
 
 } // namespace rollcall

@@ -113,18 +113,12 @@ struct builder : syntax_check {
   }
 };
 
-json_fault fault_of(boost::system::error_code error) {
-  if (error == json::error::too_deep) return json_fault::too_deep;
-  if (error == json::error::incomplete) return json_fault::incomplete;
-  return error == json::error::extra_data ? json_fault::extra_data : json_fault::syntax;
-}
-
 } // namespace
 
 std::variant<json::value, std::string> read_json(std::string_view text, std::size_t max_depth,
                                                  std::size_t first_line) {
   std::string space;
-  text = without_half_pairs(without_byte_order_mark(text), space);
+  text = without_half_pairs(text, space);
   json::parse_options options;
   options.max_depth = max_depth;
   json::basic_parser<builder> parser(options);
@@ -132,7 +126,8 @@ std::variant<json::value, std::string> read_json(std::string_view text, std::siz
   const auto read = parser.write_some(false, text.data(), text.size(), error);
   if (!error && read < text.size()) error = json::error::extra_data;
   if (!error) return parser.handler().values.release();
-  return json_position(text, read, first_line) + ": " + json_cause(text, read, fault_of(error));
+  return json_position(text, read, first_line) + ": "
+         + (error == json::error::too_deep ? "the JSON is nested too deeply" : not_json);
 }
 
 bool is_json(std::string_view text, std::size_t max_depth) {

@@ -9,7 +9,6 @@
 //     otherwise. Boost reads it as a double, which looks intended.
 //   - Half of a surrogate pair ("\ud83d", from a text that was cut in the middle of an emoji)
 //     becomes U+FFFD.
-//   - A byte-order mark at the start is skipped.
 //
 // Pure.
 #pragma once
@@ -30,8 +29,8 @@ namespace rollcall {
 std::variant<boost::json::value, std::string>
 read_json(std::string_view text, std::size_t max_depth, std::size_t first_line = 1);
 
-/// Returns true if the text is one JSON value, without a byte-order mark or half of a surrogate
-/// pair. It builds no value, and so takes a fraction of the time of `read_json`.
+/// Returns true if the text is one JSON value. It builds no value, and so takes a fraction of the
+/// time of `read_json`. Half of a surrogate pair is an error here.
 bool is_json(std::string_view text, std::size_t max_depth);
 
 /// Returns false if the value contains a number that JSON text cannot hold. Depending on its

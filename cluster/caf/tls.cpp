@@ -3,6 +3,7 @@
 #include "cluster/caf/openssl_use.hpp"
 #include "cluster/caf/tls_identity.hpp"
 #include "cluster/wire/packet.hpp"
+#include "rollcall/story.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -35,11 +36,7 @@ tls_lifetime::time time_of(const ASN1_TIME* x) {
 }
 
 std::string date(tls_lifetime::time x) {
-  const std::time_t seconds = x.time_since_epoch().count();
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  char text[32];
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &parts)};
+  return wall_text(std::chrono::milliseconds{x.time_since_epoch()}.count());
 }
 
 } // namespace

@@ -72,11 +72,9 @@ pem_file::pem_file(const char* what, std::string path) : what_(what), path_(std:
                + " file is set: TLS needs a certificate, a key and a CA, so set all three or none");
   auto file = read_user_file(path_, most_pem_bytes);
   if (!file.why.empty()) refuse_tls("cannot read " + named(what_, path_) + ": " + file.why);
-  text_ = pem_lines(without_mark(file.bytes));
-  const std::string_view kind = what_;
-  auto why = way_to_pem(text_, kind == "key" ? "pkey" : kind == "CRL" ? "crl" : "x509");
-  if (text_.find_first_not_of(" \r\n") == text_.npos) why = "it is empty: copy it again";
-  if (!why.empty()) refuse_tls("cannot read " + named(what_, path_) + ": " + why);
+  auto text = checked_pem(file.bytes);
+  if (!text) refuse_tls(named(what_, path_) + " " + not_pem);
+  text_ = *std::move(text);
 }
 
 bio_ptr pem_file::open() const {
@@ -85,24 +83,15 @@ bio_ptr pem_file::open() const {
   return bio;
 }
 
-void pem_file::check_end(BIO* rest) const {
+void pem_file::check_end() const {
   // OpenSSL reports the end of the file as an error, too.
   const auto error = ERR_peek_last_error();
   ERR_clear_error();
-  const bool at_end =
-      error == 0
-      || (ERR_GET_LIB(error) == ERR_LIB_PEM && ERR_GET_REASON(error) == PEM_R_NO_START_LINE);
-  const auto line_of = [this](const char* byte) {
-    return 1 + static_cast<std::size_t>(std::count(text_.data(), byte, '\n'));
-  };
-  auto line = unread_pem_line(text_);
-  if (!line && !at_end)
-    line = line_of(&text_.back() - std::min(BIO_ctrl_pending(rest), text_.size() - 1));
-  if (line) refuse_tls(named(what_, path_) + " " + damaged_pem_message(*line));
+  if (ERR_GET_LIB(error) != ERR_LIB_PEM || ERR_GET_REASON(error) != PEM_R_NO_START_LINE)
+    refuse_tls(named(what_, path_) + " " + not_pem);
   if (const auto label = unknown_pem_label(text_))
     refuse_tls(named(what_, path_) + " has a block of the unknown type \"" + printable(*label, 64)
-               + "\" at line " + std::to_string(line_of(label->data()))
-               + ": convert it to CERTIFICATE or X509 CRL, or remove it");
+               + "\": convert it to CERTIFICATE or X509 CRL, or remove it");
 }
 
 std::vector<x509_ptr> read_certificates(const char* what, const std::string& path) {

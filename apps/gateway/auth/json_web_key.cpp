@@ -16,15 +16,6 @@ namespace json = boost::json;
 
 namespace {
 
-int value_of(char c) noexcept {
-  if (c >= 'A' && c <= 'Z') return c - 'A';
-  if (c >= 'a' && c <= 'z') return c - 'a' + 26;
-  if (c >= '0' && c <= '9') return c - '0' + 52;
-  if (c == '+' || c == '-') return 62;
-  if (c == '/' || c == '_') return 63;
-  return -1;
-}
-
 std::string string_field(const json::object& from, std::string_view name) {
   const auto* x = from.if_contains({name.data(), name.size()});
   const auto* text = x != nullptr ? x->if_string() : nullptr;
@@ -111,21 +102,18 @@ void add(json_web_keys& to, const json::object& from) {
 
 std::optional<std::string> decode_base64(std::string_view text) {
   while (!text.empty() && text.back() == '=') text.remove_suffix(1);
-  if (text.size() % 4 == 1) return std::nullopt;
-  std::string out;
-  out.reserve(text.size() * 3 / 4);
-  unsigned bits = 0;
-  int count = 0;
-  for (const char c : text) {
-    const int v = value_of(c);
-    if (v < 0) return std::nullopt;
-    bits = bits << 6 | static_cast<unsigned>(v);
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    out += static_cast<char>(bits >> count & 0xff);
-  }
-  return out;
+  if (text.size() % 4 == 1 || text.find('=') != text.npos) return std::nullopt;
+  std::string padded{text};
+  for (auto& c : padded) c = c == '-' ? '+' : c == '_' ? '/' : c;
+  padded.resize((text.size() + 3) / 4 * 4, 'A');
+  std::string bytes(padded.size() / 4 * 3, '\0');
+  // The result is also short if OpenSSL has skipped whitespace.
+  if (EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()), raw(padded),
+                      static_cast<int>(padded.size()))
+      != static_cast<int>(bytes.size()))
+    return std::nullopt;
+  bytes.resize(text.size() * 3 / 4);
+  return bytes;
 }
 
 std::string encode_base64url(std::string_view bytes) {

@@ -1,6 +1,5 @@
 #include "gateway/auth/key_url.hpp"
 
-#include "base/user_file.hpp"
 #include "gateway/auth/json_web_key.hpp"
 
 #include <algorithm>
@@ -97,7 +96,7 @@ std::variant<signing_keys, fetch_failure> read_key_response(const https_response
   signing_keys keys;
   auto why = keys.add_published_keys(response.body);
   if (why.empty()) return keys;
-  const auto set = read_json_web_keys(without_mark(response.body));
+  const auto set = read_json_web_keys(response.body);
   return fetch_failure{std::move(why), false, set && set->is_set && !keys.has_public_keys()};
 }
 

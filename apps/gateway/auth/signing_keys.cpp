@@ -3,7 +3,6 @@
 #include "base/text.hpp"
 #include "base/user_file.hpp"
 #include "gateway/auth/json_web_key.hpp"
-#include "gateway/auth/pasted_pem.hpp"
 #include "json/read.hpp"
 
 #include <algorithm>
@@ -161,8 +160,6 @@ using x509_ptr = std::unique_ptr<X509, decltype(&X509_free)>;
 
 bool is_issuer(X509* ca, X509* x) { return X509_check_issued(ca, x) == X509_V_OK; }
 
-constexpr auto damaged = "it has a block that is cut off or damaged: copy the file again";
-
 struct pem_block {
   std::string kind, bytes;
 };
@@ -187,6 +184,11 @@ bool read_block(BIO* in, pem_block& to) {
 
 std::string signing_keys::add_secret(std::string_view file) {
   constexpr auto no_secret = "it is empty: write at least 32 random bytes into it";
+  // It would pass for random bytes, and every token would be rejected.
+  if (file.size() >= 4
+      && ((file.starts_with("\xff\xfe") && file[3] == '\0')
+          || (file.starts_with("\xfe\xff") && file[2] == '\0')))
+    return "it is UTF-16 text: save it as UTF-8";
   const auto marked = without_mark(file);
   const auto text = marked.substr(0, marked.find_last_not_of("\r\n") + 1);
   const auto plain = bare(text);
@@ -255,9 +257,11 @@ std::string signing_keys::add_key(std::string only, std::shared_ptr<EVP_PKEY> ke
 }
 
 std::string signing_keys::add_pem(std::string_view given) {
-  const auto text = restore_pem(given);
+  const auto damaged = [] { return std::string{"it "} + not_pem; };
+  const auto text = checked_pem(given);
+  if (!text) return damaged();
   const std::unique_ptr<BIO, decltype(&BIO_free_all)> in{
-      BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_free_all};
+      BIO_new_mem_buf(text->data(), static_cast<int>(text->size())), BIO_free_all};
   x509_ptr before{nullptr, X509_free}; // the certificate before this one
   pem_block block;
   while (in && read_block(in.get(), block)) {
@@ -282,16 +286,12 @@ std::string signing_keys::add_pem(std::string_view given) {
     } else {
       continue; // EC PARAMETERS
     }
-    if (!key && unread_pem_line(text)) break;
-    if (!key) return damaged;
+    if (!key) return damaged();
     if (auto why = add_key({}, std::move(key)); !why.empty()) return why;
   }
-  if (const auto line = unread_pem_line(text)) return "it " + damaged_pem_message(*line);
   // OpenSSL reports the end of the text as an error, too.
-  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) return damaged;
-  if (!keys_.empty()) return {};
-  const auto way = way_to_pem(text, "pkey -pubin");
-  return way.empty() ? "it holds no public key: give it as PEM or as JSON Web Key" : way;
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) return damaged();
+  return keys_.empty() ? "it holds no public key: give it as PEM or as JSON Web Key" : "";
 }
 
 std::string signing_keys::add_public_keys(std::string_view file) {
@@ -317,7 +317,7 @@ std::string signing_keys::add_public_keys(std::string_view file) {
 }
 
 std::string signing_keys::add_published_keys(std::string_view response) {
-  auto set = read_json_web_keys(without_mark(response));
+  auto set = read_json_web_keys(response);
   if (!set) return "the response is not a JSON Web Key Set: give the provider's jwks_uri";
   if (!set->wrong.empty() && !set->public_keys.empty())
     return "the key set is unsafe: " + set->wrong;

@@ -3,7 +3,6 @@
 #include "base/platform.hpp"
 #include "base/user_file.hpp"
 #include "cluster/mesh/address.hpp"
-#include "gateway/auth/pasted_pem.hpp"
 #include "gateway/net/event_loop.hpp"
 
 #include <boost/asio/ssl/context.hpp>
@@ -238,14 +237,13 @@ private:
 std::string trust_ca_file(boost::asio::ssl::context& tls, const std::string& path) {
   const auto file = read_user_file(path, max_ca_file_bytes);
   if (!file.why.empty()) return "cannot read it: " + file.why;
-  const auto text = restore_pem(without_mark(file.bytes));
-  if (const auto line = unread_pem_line(text)) return "it " + damaged_pem_message(*line);
+  const auto text = checked_pem(file.bytes);
+  if (!text) return std::string{"it "} + not_pem;
   boost::system::error_code error;
-  if (!text.empty()) tls.add_certificate_authority(boost::asio::buffer(text), error);
+  if (!text->empty()) tls.add_certificate_authority(boost::asio::buffer(*text), error);
   ERR_clear_error();
-  if (!text.empty() && !error) return {};
-  const auto way = way_to_pem(file.bytes, "x509");
-  return way.empty() ? "it holds no certificate: give the CA's certificate in PEM form" : way;
+  if (!text->empty() && !error) return {};
+  return "it holds no certificate: give the CA's certificate in PEM form";
 }
 
 } // namespace

@@ -1,7 +1,7 @@
 #include "program/gateway/explain_command.hpp"
 
 #include "base/safe_text.hpp"
-#include "base/user_file.hpp"
+#include "base/text.hpp"
 #include "gateway/auth/authenticator.hpp"
 #include "gateway/auth/explain.hpp"
 #include "gateway/net/https_client.hpp"
@@ -34,20 +34,15 @@ constexpr option_row<explain_options> explain_table[] = {
 
 // The following functions throw bad_argument.
 
-/// Returns the token or the claims, without what is usually copied along with them.
-std::string pasted_caller(std::string text) {
+/// Returns the token or the claims.
+std::string read_caller(std::string text) {
   if (text == "-") {
     constexpr auto max_bytes = 16 * gateway::max_token_bytes; // claims may be indented
     text.resize(max_bytes + 1);
     text.resize(std::fread(text.data(), 1, text.size(), stdin));
     if (text.size() > max_bytes) throw bad_argument{"stdin is too long: give one token"};
-    text = std::string{without_mark(text)};
   }
-  constexpr auto around = " \t\r\n\"'";
-  text.erase(text.find_last_not_of(around) + 1).erase(0, text.find_first_not_of(around));
-  for (const std::string_view prefix : {"Authorization: ", "Bearer "})
-    if (text.starts_with(prefix)) text.erase(0, prefix.size());
-  return text;
+  return std::string{trim(text)};
 }
 
 std::unique_ptr<gateway::tokens> load_verifier(const gateway::gateway_options& o, bool with_keys) {
@@ -130,7 +125,7 @@ int run_explain(const std::vector<std::string>& args) try {
   for (const auto& rule : x.settings.allow) warnings.push_back(gateway::rule_warning(rule));
   for (const auto& text : warnings)
     if (!text.empty()) fmt::print(stderr, "rollcall token: {}\n", text);
-  x.caller = pasted_caller(std::move(x.caller));
+  x.caller = read_caller(std::move(x.caller));
   return explain_caller(x);
 } catch (const bad_argument& wrong) {
   return say(bad_arguments("rollcall token", wrong.what()));

@@ -63,7 +63,7 @@ struct http_result {
 /// Sends GET to HOST:PORT, and waits at most ten seconds.
 http_result http_get(const std::string& address, const std::string& target);
 
-/// "room%3A1"
+/// Encodes every byte: "a:" becomes "%61%3A".
 std::string percent_encoded(std::string_view);
 
 } // namespace rollcall::tool

@@ -1,6 +1,7 @@
 #include "program/monitoring/why.hpp"
 
 #include "base/enum_names.hpp"
+#include "base/user_file.hpp"
 #include "json/read.hpp"
 #include "program/monitoring/ask.hpp"
 #include "program/commands/json_lines.hpp"
@@ -88,14 +89,6 @@ std::optional<story_entry> entry_of(const json::object& x) {
   return e;
 }
 
-/// Says what a file is that holds no line of a journal.
-std::string kind_of(std::string_view start) {
-  for (const std::string_view packed :
-       {"\x1f\x8b", "(\xb5/\xfd", "\xfd\x37zXZ", "BZh", "PK\x03\x04"})
-    if (start.starts_with(packed)) return "it is compressed: decompress it first";
-  return {};
-}
-
 } // namespace
 
 void read_journal(std::string_view line, std::string_view topic, std::string_view key,
@@ -105,11 +98,8 @@ void read_journal(std::string_view line, std::string_view topic, std::string_vie
   const auto refuse = [&](const std::string& why) {
     if (++found.unreadable == 1) found.why = printable(why);
   };
-  const auto parsed = read_json(line, max_json_depth, found.lines);
-  if (const auto* why = std::get_if<std::string>(&parsed)) {
-    const auto kind = found.lines == 1 ? kind_of(line) : std::string{};
-    return refuse(kind.empty() ? *why : kind);
-  }
+  const auto parsed = read_json(without_mark(line), max_json_depth, found.lines);
+  if (const auto* why = std::get_if<std::string>(&parsed)) return refuse(*why);
   const auto at = [&] { return "line " + std::to_string(found.lines) + ": "; };
   const auto* x = std::get<json::value>(parsed).if_object();
   if (x == nullptr || !(x->contains("lost") || x->contains("what")))
@@ -183,7 +173,9 @@ int run_why(const std::vector<std::string>& args) {
       !why.empty() && (found.readable == 0 || ::access(file.c_str(), F_OK) == 0))
     return refuse(fmt::format("--journal \"{}\": {}", file, why));
   if (found.readable == 0 && found.unreadable != 0)
-    return refuse(fmt::format("--journal \"{}\": no line of it can be read: {}", file, found.why));
+    return refuse(fmt::format("--journal \"{}\": no line of it can be read: it must be "
+                              "uncompressed UTF-8 text, as `rollcall node --journal` writes it",
+                              file));
   // Files that were joined may be in any order.
   std::stable_sort(found.entries.begin(), found.entries.end(),
                    [](const auto& a, const auto& b) { return a.wall_ms < b.wall_ms; });

@@ -6,6 +6,7 @@
 #include "program/output/line_output.hpp"
 #include "program/output/printable.hpp"
 #include "program/output/systemd.hpp"
+#include "rollcall/story.hpp"
 
 #include <fmt/format.h>
 
@@ -14,7 +15,6 @@
 #include <cerrno>
 #include <chrono>
 #include <climits>
-#include <ctime>
 #include <memory>
 #include <mutex>
 #include <poll.h>
@@ -31,16 +31,9 @@ std::mutex writer_mutex;
 std::shared_ptr<line_output> writer;
 constexpr std::string_view level_names[] = {"error", "warning", "info", "debug"};
 
-/// Formats UTC with milliseconds. (fmt's chrono formatting uses locks and locales of localtime.)
 std::string timestamp() {
   using namespace std::chrono;
-  const auto now = duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count();
-  const auto seconds = static_cast<std::time_t>(now / 1000);
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", parts.tm_year + 1900,
-                     parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec,
-                     now % 1000);
+  return wall_text(duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count());
 }
 
 void append_value(std::string& out, std::string_view value) {

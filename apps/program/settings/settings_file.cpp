@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "base/user_file.hpp"
+#include "json/names.hpp"
 
 #include <algorithm>
 
@@ -26,11 +27,9 @@ std::string_view trimmed(std::string_view x) {
   }
 }
 
-bool is_utf8(std::string_view x) {
-  constexpr std::string_view replaced = "\uFFFD"; // stands in JSON for what is not UTF-8
-  std::string json;
-  append_json_string(json, x);
-  return x.find(replaced) != x.npos || json.find(replaced) == json.npos;
+/// A line that has U+FFFD may have any bytes, because stored files with such lines must open.
+bool is_text_line(std::string_view x) {
+  return x.find('\0') == x.npos && (is_valid_utf8(x) || x.find("\uFFFD") != x.npos);
 }
 
 /// Returns true if a comment begins here. Requires: `at` is 0 or after the last value.
@@ -40,8 +39,7 @@ bool is_comment(std::string_view text, std::size_t at) {
 
 std::string problem_of(std::string_view line) {
   if (line.front() == '[') return "sections are not supported: remove this line";
-  if (line.find('\0') != line.npos) return "this is not a text file";
-  if (!is_utf8(line)) return "this is not UTF-8: save the file as UTF-8";
+  if (!is_text_line(line)) return "the file must be UTF-8 text";
   return "write NAME = VALUE, or start a comment with #";
 }
 
@@ -76,8 +74,7 @@ settings_text read_settings(std::string_view text) {
     if (line.empty() || is_comment(line, 0)) continue;
     const auto equals = line.find('=');
     const auto name = trimmed(line.substr(0, equals));
-    if (equals == line.npos || name.empty() || name.front() == '[' || line.find('\0') != line.npos
-        || !is_utf8(line)) {
+    if (equals == line.npos || name.empty() || name.front() == '[' || !is_text_line(line)) {
       result.why = problem_of(line);
       return result;
     }

@@ -69,7 +69,7 @@ TEST_CASE("unusable TLS files are refused, and the message says what is wrong") 
     x.*missing = made.write("rubbish", "this is no PEM\n");
     CHECK(mentions(refused(x), "PEM"));
     x.*missing = made.write("nothing", "\n");
-    CHECK(mentions(refused(x), "is empty"));
+    CHECK(mentions(refused(x), "PEM"));
   }
   CHECK(mentions(refused(made.make("old", {.from_days = -10, .to_days = -1})), "has expired"));
   CHECK(mentions(refused(made.make("early", {.from_days = 1})), "not valid yet"));
@@ -114,29 +114,23 @@ TEST_CASE("the passphrase is the first line of its file, however that was saved"
     CHECK(given(text) == "");
     CHECK(tls_context::load(x).problem.message == "");
   }
-  CHECK(mentions(given(std::string("\xff\xfe"
-                                   "c\0o\0",
-                                   6)),
-                 "UTF-16"));
+  CHECK(given(std::string("\xff\xfex\0y\0", 6)) == "");
+  CHECK(mentions(refused(x), "does not decrypt it"));
   for (const std::string text : {"", "\n", "\ncorréct horse\n", "\xef\xbb\xbf"})
     CHECK(mentions(given(text), "its first line has to be the passphrase"));
 }
 
-TEST_CASE("files in DER form are refused with the command that makes PEM of them") {
+TEST_CASE("files in DER form are refused with the form that they must have") {
   certs made;
   const auto good = made.make("a");
-  const std::pair<std::string tls_options::*, const char*> files[] = {
-      {&tls_options::certificate, "openssl x509 -inform DER"},
-      {&tls_options::ca, "openssl x509 -inform DER"},
-      {&tls_options::key, "openssl pkey -inform DER"},
-      {&tls_options::crl, "openssl crl -inform DER"}};
-  for (const auto& [file, command] : files) {
+  for (const auto file :
+       {&tls_options::certificate, &tls_options::ca, &tls_options::key, &tls_options::crl}) {
     auto x = good;
     const auto pem = file == &tls_options::crl
                          ? made.revoke("ca", {})
                          : made.read(std::filesystem::path{x.*file}.filename());
     x.*file = made.write("file", der_in(pem));
-    CHECK(mentions(refused(x), command));
+    CHECK(mentions(refused(x), "is not valid PEM"));
   }
 }
 

@@ -134,16 +134,16 @@ TEST_CASE("a CA file or a list that was not copied to its end is refused") {
   CHECK(problem_of(a) == "");
   for (const auto size : {second.size() - 30, second.size() / 2, std::size_t{30}}) {
     made.write("all", made.read("root.pem") + second.substr(0, size));
-    CHECK(says(problem_of(a), "cut off or damaged"));
+    CHECK(says(problem_of(a), "is not valid PEM"));
   }
   auto damaged = second;
   damaged[damaged.size() / 2] = '!';
   made.write("all", made.read("root.pem") + damaged);
-  CHECK(says(problem_of(a), "cut off or damaged"));
+  CHECK(says(problem_of(a), "is not valid PEM"));
   a.ca = made.path("root.pem");
   const auto list = made.revoke("cluster", {"a"});
   a.crl = made.write("crl", made.revoke("root", {}) + list.substr(0, list.size() - 40));
-  CHECK(says(problem_of(a), "cut off or damaged"));
+  CHECK(says(problem_of(a), "is not valid PEM"));
 }
 
 TEST_CASE("a later block of a file is read, or the file is rejected") {
@@ -162,9 +162,8 @@ TEST_CASE("a later block of a file is read, or the file is rejected") {
     return refusal_of(a, b);
   };
   for (const auto& second :
-       {" " + list, "\n\xef\xbb\xbf" + list, "\t" + edited("\n", "\n\t"), edited("\n", "\r"),
-        edited("\n", " \r\n"), edited("\n", "\\n"), "Issuer: cluster\n" + list + '\0',
-        "Copy all from -----BEGIN to -----END.\n" + list, list + "The -----END line is above.\n"}) {
+       {" " + list, "\t" + edited("\n", "\n\t"), edited("\n", " \r\n"),
+        "Issuer: cluster\n" + list + '\0', "# Copy all from -----BEGIN to -----END.\n" + list}) {
     INFO(second);
     CHECK(verdict(second) == "revoked");
   }
@@ -172,15 +171,12 @@ TEST_CASE("a later block of a file is read, or the file is rejected") {
   for (const char c : list) utf16 += {c, '\0'};
   for (const auto& second :
        {"crl: " + list, "# no line end" + list, "> " + edited("\n", "\n> "), edited("\n", " "),
-        edited("-----", "----"), edited("BEGIN ", "BEGIN\t"), utf16}) {
+        edited("-----", "----"), edited("BEGIN ", "BEGIN\t"), utf16, "\xef\xbb\xbf" + list,
+        edited("\n", "\r"), edited("\n", "\\n"), edited("\nM", "\n!"), edited("-----", "#"),
+        "-----BEGIN X509 CRL-----\n-----END X509 CRL-----\n" + list}) {
     INFO(second);
-    CHECK(says(verdict(second), "cut off or damaged"));
+    CHECK(says(verdict(second), "is not valid PEM"));
   }
-  const auto at_line = [&](std::ptrdiff_t in_second) {
-    return "at line " + std::to_string(std::ranges::count(first, '\n') + in_second) + ":";
-  };
-  CHECK(says(verdict("| " + edited("\n", " |\n| ")), at_line(2)));
-  CHECK(says(verdict(edited("\nM", "\n!")), at_line(std::ranges::count(list, '\n'))));
   CHECK(says(verdict(edited("X509 CRL", "CRL")), "unknown type \"CRL\""));
   CHECK(verdict("# " + edited("\n", "\n# ")) == "");
 }

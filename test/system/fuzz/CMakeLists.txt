@@ -78,7 +78,7 @@ elseif(TARGET Boost::json)
   find_package(OpenSSL QUIET)
   if(OPENSSL_FOUND)
     add_library(rollcall_fuzz_keys STATIC ${gateway}/auth/json_web_key.cpp ${gateway}/auth/signing_keys.cpp
-                ${gateway}/auth/key_url.cpp ${gateway}/auth/pasted_pem.cpp)
+                ${gateway}/auth/key_url.cpp)
     target_link_libraries(rollcall_fuzz_keys PUBLIC rollcall_json OpenSSL::Crypto)
     rollcall_target(rollcall_fuzz_keys)
   endif()

@@ -92,7 +92,8 @@ TEST_CASE("base64: both alphabets, padded or not", "[gateway]") {
   CHECK(decode_base64("-_-_") == decode_base64("+/+/"));
   CHECK(decode_base64("") == "");
   CHECK_FALSE(decode_base64("a"));
-  CHECK_FALSE(decode_base64("a b="));
+  for (const char* text : {"a b=", "YQ==YQ==", "    YWJj", "YWJj\r\n\r\n", "YWJ\n", "YW\xc3\xa9"})
+    CHECK_FALSE(decode_base64(text));
 }
 
 TEST_CASE("url: segments and parameters are decoded once", "[gateway]") {

@@ -91,21 +91,19 @@ test("harmless forms are read as they are meant", () => {
   assert.match(stdout, /read on "a"[^]*track on "b"\n.*{"role":"member","team":"Team #1"}\n.*may not send: alert\n$/)
 })
 
-test("a public key is read as people paste it, unless it is commented out or private", () => {
+test("a public key must be PEM, which may be indented", () => {
   const key = new SigningKey("k", "RS256"), pem = createPublicKey(key.privateKey).export({ type: "spki", format: "pem" })
   const check = text => explain(key.token({ sub: "ada" }), ["--jwt-key-file", file(text)])
-  const bare = text => text.split("\n").filter(x => !x.startsWith("-")).join(""), line = pem.split("\n").join(" ")
-  for (const text of ["key: |\n  " + pem.split("\n").join("\n  "), line, `"${line}"\n`, pem.split("\n").join(""), bare(pem)])
-    assert.equal(check(text).status, 0, text)
-  for (const text of ["# " + line, "# " + pem]) assert.equal(check(text).status, 2, text)
-  assert.match(check(bare(key.privateKey.export({ type: "pkcs8", format: "pem" }))).stderr, /holds a private key/)
+  assert.equal(check("key: |\n  " + pem.replaceAll("\n", "\n  ")).status, 0)
+  for (const text of [pem.replaceAll("\n", " "), JSON.stringify(pem), pem.replace(/^-.*\n/gm, ""), "# " + pem])
+    assert.match(check(text).stderr, /is not valid PEM: it must be/, text)
 })
 
 test("token --explain prints what the manual shows, or why a token is rejected", () => {
   const [command, output] = manualBlocks("Try your rules"), settings = [...tokens, ...config(manualBlocks("Rules")[0])]
   const claims = JSON.parse(command.match(/'(.*)'/)[1])
   for (const caller of [claims, signed(claims)]) assert.equal(explain(caller, settings).stdout, output)
-  assert.equal(run(["token", "--explain", "-", ...settings], {}, `Bearer ${signed(claims)}\n`).stdout, output)
+  assert.equal(run(["token", "--explain", "-", ...settings], {}, ` ${signed(claims)}\n`).stdout, output)
   assert.match(explain("", settings).stdout, /^Accepted as a guest[^]*needs the claim sub[^]*read, track on "lobby"\n$/)
   assert.match(explain({ topics: { a: ["track"] } }, settings).stdout, /topics:\n {2}track on "a"\n[^]*"lobby", as a guest\n$/)
   assert.match(explain(signed({ sub: "ada", topics: ["sport"] }), settings).stdout, /^Accepted[^]*nothing: the claim topics.*not an array/)

@@ -67,7 +67,7 @@ TEST_CASE("why takes numbers as other tools write them, and no change without it
   CHECK(mentions(result.err, "line 2: the time is missing"));
 }
 
-TEST_CASE("why refuses a file that is no journal, and names what it is") {
+TEST_CASE("why refuses a file that is no journal, and says what form it must have") {
   const folder here;
   const auto refused = [&](const std::string& journal, std::string_view reason) {
     const auto result = why(journal);
@@ -77,8 +77,8 @@ TEST_CASE("why refuses a file that is no journal, and names what it is") {
   };
   refused(here.path(), "directory");
   refused(here.path() + "/none", "No such file");
-  refused(here.save("j.gz", "\x1f\x8b\x08 packed"), "decompress it first");
-  refused(here.save("utf16", std::string_view{"\xff\xfe{\0\"\0", 6}), "UTF-16");
-  refused(here.save("docker.log", "node-1  | " + line(1, "joined")), "line 1, column ");
-  refused(here.save("other.jsonl", "{\"event\":\"ready\"}\n"), "not a journal entry");
+  refused(here.save("j.gz", "\x1f\x8b\x08 packed"), "must be uncompressed");
+  refused(here.save("utf16", std::string_view{"\xff\xfe{\0\"\0", 6}), "must be uncompressed");
+  refused(here.save("docker.log", "node-1  | " + line(1, "joined")), "must be uncompressed");
+  refused(here.save("other.jsonl", "{\"event\":\"ready\"}\n"), "must be uncompressed");
 }

@@ -201,9 +201,9 @@ TEST_CASE("what a settings file cannot mean is refused with its line and the nea
       {"name: a", ", line 1: write NAME = VALUE"},
       {"config = other.conf", "is only valid on the command line"},
       {"help = yes", "is only valid on the command line"},
-      {{"\xff\xfen\0a\0", 6}, "UTF-16"},
-      {{"\x1f\x8b\0=\0", 5}, "not a text file"},
-      {"name = a\ncluster-name = caf\xe9", ", line 2: this is not UTF-8"},
+      {{"\xff\xfen\0a\0", 6}, "must be UTF-8 text"},
+      {{"\x1f\x8b\0=\0", 5}, "must be UTF-8 text"},
+      {"name = a\ncluster-name = caf\xe9", ", line 2: the file must be UTF-8 text"},
   };
   for (const auto& [text, why] : all) {
     INFO(text);
