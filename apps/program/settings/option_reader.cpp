@@ -148,6 +148,12 @@ std::string variable_of(std::string_view flag) {
 
 } // namespace
 
+void option_reader::skip_retired_options() {
+  for (const auto flag : retired_options)
+    all_.push_back({flag.data(), "", nullptr, "", &retired_value_, option_form::any,
+                    [] { return std::string{}; }, 0, 0, section_});
+}
+
 bool option_reader::is_list(const option& x) {
   return std::holds_alternative<std::vector<std::string>*>(x.to);
 }
@@ -183,7 +189,8 @@ option_reader::option* option_reader::find(std::string_view flag) {
 std::string_view option_reader::nearest(std::string_view name) const {
   std::vector<std::string_view> names;
   names.reserve(all_.size());
-  for (const auto& x : all_) names.emplace_back(x.flag);
+  for (const auto& x : all_)
+    if (x.help != nullptr) names.emplace_back(x.flag);
   return nearest_name(name, names);
 }
 
@@ -358,6 +365,7 @@ std::string option_reader::help() const {
   std::string text;
   std::string_view section;
   for (const auto& x : all_) {
+    if (x.help == nullptr) continue;
     if (std::exchange(section, x.section) != x.section) text += "\n" + x.section + ":\n";
     text += two_columns(usage_of(x), description_of(x));
   }

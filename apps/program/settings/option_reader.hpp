@@ -45,6 +45,8 @@ public:
                         [&row, &to] { return check_row(row, to).message; }, row.least, row.most,
                         section_});
   }
+  /// Accepts `retired_options` in every source, with any value. The help does not list them.
+  void skip_retired_options();
   /// Lets a list take a line of the file, or a variable, as one value with spaces and commas.
   /// Values in quotes are still a list. Requires that the flag was added.
   void keep_lines_whole(std::string_view flag) { find(flag)->whole_lines = true; }
@@ -87,7 +89,7 @@ private:
   struct option {
     const char* flag;
     const char* shown;
-    const char* help;
+    const char* help;  ///< null if the option is retired
     std::string usual; ///< the default, as text
     option_value to;
     option_form form;
@@ -122,6 +124,7 @@ private:
   std::vector<option> all_;
   std::string section_ = "Options";
   std::vector<std::string> warnings_;
+  std::string retired_value_;
 };
 
 } // namespace rollcall::tool

@@ -118,6 +118,7 @@ parse_node_options(const std::vector<std::string>& args, const more_options& mor
   all.add(tracker_option_table(), o.tracker);
   all.begin_section("Process options");
   all.add<node_options>(program_table, o);
+  all.skip_retired_options();
   auto why = all.read_arguments(args);
   if (o.help) return early_end{exit_ok, help_of(more, all)};
   if (why.empty()) why = all.read_environment(variables);

@@ -179,6 +179,13 @@ TEST_CASE("a settings file is read as people and Windows save it") {
   CHECK(old.tracker.name == "chat");
 }
 
+TEST_CASE("a retired option is skipped in every source, and the help does not show it") {
+  CHECK(from_file("clock_sample_periods = 3\nname = a\n").cluster.node_name == "a");
+  CHECK(good({"--clock-sample-periods", "3", "--name", "a"}).cluster.node_name == "a");
+  CHECK(good({}, {"ROLLCALL_CLOCK_SAMPLE_PERIODS=3"}).warnings.empty());
+  CHECK_FALSE(mentions(std::get<early_end>(parse_node_options({"--help"})).text, "clock-sample"));
+}
+
 TEST_CASE("what a settings file cannot mean is refused with its line and the nearest name") {
   const struct {
     std::string_view text, why;
