@@ -273,6 +273,17 @@ std::string why_limited(const access_rule& rule, const grant& rights, claim_scop
   return {};
 }
 
+/// Returns true if the value contains the text that follows claim `i`, and so would reach the topics
+/// of another value: with t:{tenant}:*, the tenants "a" and "a:b" would share t:a:b:news.
+bool has_separator(const access_rule::pattern& pattern, std::size_t i, const std::string& value) {
+  std::string_view separator = pattern.texts[i + 1];
+  if (separator.ends_with('*'))
+    separator.remove_suffix(1);
+  else if (i + 1 == pattern.claims.size())
+    return false;
+  return std::string{value}.append(separator).find(separator) < value.size();
+}
+
 /// Returns the pattern once for each combination of its claims' values; nothing if there are more
 /// than `room`.
 std::optional<std::vector<std::string>> expand_pattern(const access_rule::pattern& pattern,
@@ -284,7 +295,8 @@ std::optional<std::vector<std::string>> expand_pattern(const access_rule::patter
     std::vector<std::string> longer;
     for (const auto& name : names)
       for (const auto& value : values)
-        if (name.size() + value.size() <= limits{}.max_topic_bytes) // no topic is longer
+        if (name.size() + value.size() <= limits{}.max_topic_bytes // no topic is longer
+            && !has_separator(pattern, i, value))
           longer.push_back(name + value + pattern.texts[i + 1]);
     names = std::move(longer);
   }
@@ -292,21 +304,14 @@ std::optional<std::vector<std::string>> expand_pattern(const access_rule::patter
   return names;
 }
 
-/// With t:{tenant}:*, the topics of the tenant "a:b" also match the pattern of the tenant "a".
-/// Returns a warning if a claim has such a value.
+/// Returns a warning if `expand_pattern` leaves out a value for its separator.
 std::string separator_warning(const access_rule::pattern& pattern, claim_scope& claims) {
-  for (std::size_t i = 0; i < pattern.claims.size(); ++i) {
-    auto separator = pattern.texts[i + 1];
-    if (separator.ends_with('*'))
-      separator.pop_back();
-    else if (i + 1 == pattern.claims.size())
-      break;
-    const auto overlaps = [&](const auto& x) { return (x + separator).find(separator) < x.size(); };
-    if (std::ranges::any_of(claims.values(pattern.claims[i]), overlaps))
-      return "the claim " + pattern.claims[i] + " of a token contains the separator \"" + separator
-             + "\" that follows it in --allow, so a token with a shorter value can reach this "
-               "token's topics: use a separator that no value contains";
-  }
+  for (std::size_t i = 0; i < pattern.claims.size(); ++i)
+    for (const auto& value : claims.values(pattern.claims[i]))
+      if (has_separator(pattern, i, value))
+        return "a value of the claim " + pattern.claims[i]
+               + " gives no topic, because it contains the separator that follows the claim in "
+                 "--allow: use a separator that no value contains";
   return {};
 }
 
@@ -337,7 +342,7 @@ struct topic_collector {
     }
     auto names = expand_pattern(pattern, claims, max_rule_patterns - all.size());
     if (!names) return false;
-    if (warning.empty() && !names->empty()) warning = separator_warning(pattern, claims);
+    if (warning.empty()) warning = separator_warning(pattern, claims);
     // Only a star of the rule is a wildcard. A star at the end of a claim is text.
     const bool is_prefix = pattern.texts.back().ends_with('*');
     for (auto& name : *names)

@@ -59,7 +59,7 @@ struct rule_effect {
   unsigned rights = 0;
   std::vector<topic> topics{};
   std::string why_not{}; ///< if some or all topics are missing
-  std::string warning{}; ///< if the topics overlap with those of other tokens
+  std::string warning{}; ///< if a value of a claim was left out for its separator
 };
 
 class access_rules {

@@ -197,8 +197,14 @@ TEST_CASE("rules: the claims in an array of objects are read element by element"
   CHECK(topics("read on {ids}") == "18446744073709551615 7 ");
 }
 
-TEST_CASE("rules: a value that contains the separator after its claim causes a warning",
+TEST_CASE("rules: a value that contains the separator after its claim gives no topic",
           "[gateway]") {
+  const std::string claims = R"({"sub":"ada","org":["acme:eu","other"]})";
+  CHECK_FALSE(reads("read on t:{org}:*", claims, "t:acme:eu:plans"));
+  CHECK_FALSE(reads("read on t:{org}:{sub}", claims, "t:acme:eu:ada"));
+  CHECK(reads("read on t:{org}:*", claims, "t:other:plans"));
+  CHECK(reads("read on t:{org}/*", claims, "t:acme:eu/plans"));
+  CHECK(reads("read on t:{org}", claims, "t:acme:eu"));
   const auto warns = [](const std::string& topic, const std::string& value) {
     auto rights = std::get<grant>(read_claims(R"({"sub":"ada","org":)" + value + "}"));
     std::vector<rule_effect> effects;
