@@ -29,7 +29,8 @@ constexpr const char* usual_address = "127.0.0.1:9100";
 
 constexpr const char* peers_usage =
     "Usage: rollcall peers | stats [--json] [--health HOST:PORT]\n"
-    "Queries a node on this host that was started with --health HOST:PORT.\n"
+    "Queries a node on this host that was started with --health HOST:PORT. Run it as the\n"
+    "node's user, or as root.\n"
     "\n"
     "  peers               print one line per peer: name, address, link state, rollcall version\n"
     "                      (\"-\" if unknown), and the reason if the link is down or relayed\n"
@@ -58,33 +59,44 @@ bool rejects_address(const std::string& command, const std::string& address) {
   return static_cast<bool>(wrong);
 }
 
-/// Returns an object; or nothing, after it has printed why.
-json::object get(const std::string& address, const std::string& target) {
-  const auto answer = http_get(address, target);
-  if (answer.status == 0) {
-    fmt::print(stderr,
-               "rollcall: no node responds at {} ({}): start the node with --health HOST:PORT, and "
-               "pass the same option here\n",
-               address, answer.body);
-    return {};
-  }
-  auto read = read_json(answer.body, 64);
-  auto* value = std::get_if<json::value>(&read);
-  auto* all = value != nullptr ? value->if_object() : nullptr;
-  if (all != nullptr && answer.status == 200) return std::move(*all);
-  const auto* why = all != nullptr ? all->if_contains("message") : nullptr;
-  fmt::print(stderr, "rollcall: {}: {}\n", address,
-             why != nullptr && why->is_string()
-                 ? printable({why->get_string().data(), why->get_string().size()})
-                 : "this is not the --health address of a node");
-  return {};
-}
-
 /// Returns the field in a form that is safe to print.
 std::string string_in(const json::object& x, std::string_view name) {
   const auto* value = x.if_contains({name.data(), name.size()});
   if (value == nullptr || !value->is_string()) return {};
   return printable({value->get_string().data(), value->get_string().size()});
+}
+
+/// Returns the empty object if the text is none.
+json::object object_in(const std::string& text) {
+  auto read = read_json(text, 64);
+  auto* value = std::get_if<json::value>(&read);
+  return value != nullptr && value->is_object() ? std::move(value->get_object()) : json::object{};
+}
+
+/// Asks the node at this health address through its Unix socket. Returns an object; or nothing,
+/// after it has printed why.
+json::object get(const std::string& address, const std::string& target) {
+  const auto fail = [](const std::string& why) {
+    fmt::print(stderr, "rollcall: {}\n", why);
+    return json::object{};
+  };
+  const auto health = http_get(address, "/health");
+  if (health.status == 0)
+    return fail(fmt::format("no node responds at {} ({}): start the node with --health HOST:PORT, "
+                            "and pass the same option here",
+                            address, health.body));
+  const auto node = object_in(health.body);
+  const auto socket = string_in(node, "socket");
+  if (socket.empty())
+    return fail(address + ": this is not the --health address of a node, or the node runs an older "
+                          "release: ask it with the rollcall of that release, or restart it");
+  const auto answer = socket_get(socket, target);
+  if (answer.status == 0)
+    return fail(fmt::format("cannot use the socket of the node at {} ({}): run this command on the "
+                            "node's host or in its container, as its user or as root",
+                            address, answer.body));
+  auto all = object_in(answer.body);
+  return answer.status == 200 ? all : fail(address + ": " + string_in(all, "message"));
 }
 
 const json::array& list_in(const json::object& x, std::string_view name) {

@@ -152,6 +152,7 @@ std::optional<http_answer> health::answer_now(const http_question& x) const {
     const bool well = tracker_.running();
     out.member("status", well ? "ok" : "ending").member("name", node_.name());
     out.member("tracker", tracker_.name()).member("version", ROLLCALL_VERSION_STRING);
+    out.member("socket", x.socket_name);
     return http_answer{well ? 200u : 503u, out.close('}').take()};
   }
   if (x.path == "/ready") {
@@ -162,12 +163,11 @@ std::optional<http_answer> health::answer_now(const http_question& x) const {
   }
   if (x.path == "/metrics") return std::nullopt;
   const bool operation = x.path == "/peers" || x.path == "/stats" || x.path == "/why";
-  if (operation && x.from_here) return std::nullopt;
-  out.member("error", operation ? "unauthorized" : "not_found");
-  out.member("message", operation ? "this path is only served to the same host: run `rollcall "
-                                    "peers`, `stats` or `why` there"
-                                  : "unknown path: use /health, /ready or /metrics");
-  return http_answer{operation ? 403u : 404u, out.close('}').take()};
+  if (operation && x.by_socket) return std::nullopt;
+  out.member("error", "not_found");
+  out.member("message", "unknown path: use /health, /ready or /metrics, or this release's "
+                        "`rollcall peers`, `stats` or `why`");
+  return http_answer{404, out.close('}').take()};
 }
 
 http_answer health::answer_later(const http_question& x) const {

@@ -4,7 +4,9 @@
 //   /ready     200 once the presences of the other nodes have arrived, until the node drains or
 //              stops; otherwise 503, with the reason
 //   /metrics   for Prometheus
-//   /peers /stats /why?topic=…&key=…    the answers of these operations; for programs of this host
+//
+// /health also names the server's Unix socket. Only that serves /peers, /stats and
+// /why?topic=…&key=…, for the commands with these names.
 //
 // Thread-safety: any thread.
 #pragma once

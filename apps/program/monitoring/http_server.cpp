@@ -4,7 +4,9 @@
 #include "gateway/basics/url.hpp"
 #include "gateway/net/event_loop.hpp"
 
+#include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/thread_pool.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
@@ -19,6 +21,8 @@
 #include <chrono>
 #include <cstddef>
 #include <fcntl.h>
+#include <random>
+#include <sys/socket.h>
 #include <thread>
 #include <unistd.h>
 
@@ -29,12 +33,14 @@ namespace beast = boost::beast;
 namespace http = beast::http;
 using asio::ip::tcp;
 using boost::system::error_code;
-using gateway::tcp_socket;
-using gateway::tcp_stream;
 
 namespace {
 
-constexpr std::size_t most_connections = 64; ///< more wait in the backlog
+using any_protocol = asio::generic::stream_protocol;
+using any_socket = asio::basic_stream_socket<any_protocol, gateway::event_loop>;
+using any_stream = beast::basic_stream<any_protocol, gateway::event_loop>;
+
+constexpr std::size_t most_connections = 64; ///< of each listener; more wait in the backlog
 constexpr auto time_limit = std::chrono::seconds{5};
 constexpr auto client_patience = std::chrono::seconds{10};
 
@@ -62,38 +68,52 @@ private:
 /// Asio opens its sockets without this flag.
 void close_on_exec(int fd) noexcept { ::fcntl(fd, F_SETFD, FD_CLOEXEC); }
 
-/// A page of a browser that reaches us under a name of its own (DNS rebinding) sends that name.
-bool names_this_host(std::string_view host) {
-  auto where = std::string{host};
-  if (!cluster::parse_address(where, cluster::port_zero::allowed).problem)
-    where = cluster::parse_address(where, cluster::port_zero::allowed).value.host;
-  return cluster::is_numeric(where) || cluster::is_loopback(where);
+/// Returns the user of the process at the other end of a Unix socket.
+std::optional<uid_t> peer_user(any_socket& socket) {
+  ucred peer{};
+  socklen_t size = sizeof peer;
+  if (::getsockopt(socket.native_handle(), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) return {};
+  return peer.uid;
 }
 
-/// Istio's sidecar calls from 127.0.0.6.
-bool is_usual_loopback(const asio::ip::address& x) {
-  return x == asio::ip::address_v4::loopback() || x == asio::ip::address_v6::loopback();
+bool may_ask(uid_t client, uid_t server) { return client == server || client == 0; }
+
+/// The name says who must own the socket, because anybody can take it once its server has gone.
+std::string socket_prefix(uid_t server) { return fmt::format("rollcall/{}/", server); }
+
+any_protocol::endpoint abstract_endpoint(const std::string& name) {
+  return asio::local::stream_protocol::endpoint{'\0' + name};
 }
 
-/// A sidecar proxy calls from this host on behalf of another one.
-bool is_proxy_header(const http::fields::value_type& x) {
-  for (const beast::string_view prefix : {"forwarded", "via", "x-forwarded-", "x-envoy-", "l5d-"})
-    if (beast::iequals(x.name_string().substr(0, prefix.size()), prefix)) return true;
-  return false;
-}
+struct listener {
+  listener(asio::io_context& io, bool local) : acceptor(io), pause(io), is_unix(local) {}
+
+  error_code listen(const any_protocol::endpoint& at) {
+    error_code error;
+    acceptor.open(at.protocol(), error);
+    if (!error) close_on_exec(acceptor.native_handle());
+    if (!error) acceptor.set_option(asio::socket_base::reuse_address(true), error);
+    if (!error) acceptor.bind(at, error);
+    if (!error) acceptor.listen(128, error);
+    return error;
+  }
+
+  asio::basic_socket_acceptor<any_protocol, gateway::event_loop> acceptor;
+  gateway::loop_timer pause;
+  const bool is_unix;
+  std::size_t open = 0;
+  bool waits = false; ///< for a connection to end
+};
 
 struct beast_server final : http_server {
   // Connections end with `io` at the latest, and use what stands above it.
   answers to;
   spare_descriptors spare;
-  std::string bound;
-  std::size_t open = 0;
-  bool waits = false; ///< for a connection to end
+  std::string bound, name;
   bool stopping = false;
   asio::io_context io{1};
   asio::thread_pool slow{1};
-  gateway::tcp_acceptor acceptor{io};
-  gateway::loop_timer pause{io};
+  listener port{io, false}, local{io, true};
   std::thread thread;
 
   class connection;
@@ -116,56 +136,58 @@ struct beast_server final : http_server {
     tcp::resolver resolver(io);
     const auto found = resolver.resolve(where.value.host, std::to_string(where.value.port),
                                         tcp::resolver::passive, error);
-    if (!error) acceptor.open(found.begin()->endpoint().protocol(), error);
-    if (!error) close_on_exec(acceptor.native_handle());
-    if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
-    if (!error) acceptor.bind(found.begin()->endpoint(), error);
-    if (!error) acceptor.listen(128, error);
-    tcp::endpoint real;
-    if (!error) real = acceptor.local_endpoint(error);
+    if (!error) error = port.listen(found.begin()->endpoint());
     if (error) return error.message() + ": choose another address or port";
+    tcp::endpoint real;
+    auto size = static_cast<socklen_t>(real.capacity());
+    ::getsockname(port.acceptor.native_handle(), real.data(), &size);
     bound = cluster::to_string({real.address().to_string(), real.port()});
-    return {};
+    std::random_device random;
+    name = socket_prefix(::geteuid()) + fmt::format("{:08x}{:08x}", random(), random());
+    error = local.listen(abstract_endpoint(name));
+    return error ? error.message() + ": allow this process to open a Unix socket" : "";
   }
 
-  void accept() {
-    waits = open >= most_connections;
-    if (waits) return;
-    acceptor.async_accept([this](error_code error, tcp_socket socket) {
+  void accept(listener& at) {
+    at.waits = at.open >= most_connections;
+    if (at.waits) return;
+    at.acceptor.async_accept([this, &at](error_code error, any_socket socket) {
       if (error == asio::error::operation_aborted) return;
       if (!error) {
         close_on_exec(socket.native_handle());
-        serve(std::move(socket));
-        return accept();
+        const auto user = at.is_unix ? peer_user(socket) : std::nullopt;
+        if (!at.is_unix || (user && may_ask(*user, ::geteuid()))) serve(at, std::move(socket));
+        return accept(at);
       }
       spare.release(); // the process has no descriptor left but these
-      pause.expires_after(std::chrono::milliseconds{5});
-      pause.async_wait([this](error_code stopped) {
-        if (!stopped) accept();
+      at.pause.expires_after(std::chrono::milliseconds{5});
+      at.pause.async_wait([this, &at](error_code stopped) {
+        if (!stopped) accept(at);
       });
     });
   }
 
-  void serve(tcp_socket);
-  void ended() {
-    --open;
-    if (stopping) return;
+  void serve(listener&, any_socket);
+  void ended(listener& at) {
+    if (stopping) return; // `at` is destroyed before `io`
+    --at.open;
     spare.refill();
-    if (waits) accept();
+    if (at.waits) accept(at);
   }
 };
 
 class beast_server::connection : public std::enable_shared_from_this<connection> {
 public:
-  connection(beast_server& all, tcp_socket socket) : all_(all), stream_(std::move(socket)) {
-    ++all_.open;
+  connection(beast_server& all, listener& at, any_socket socket)
+      : all_(all), at_(at), stream_(std::move(socket)) {
+    ++at_.open;
   }
   // NOLINTNEXTLINE(bugprone-exception-escape): only std::bad_alloc, which ends the program anyway
   ~connection() {
     beast::error_code ignored;
-    stream_.socket().shutdown(tcp::socket::shutdown_send, ignored);
+    stream_.socket().shutdown(asio::socket_base::shutdown_send, ignored);
     stream_.close(); // before others may use its descriptor
-    all_.ended();
+    all_.ended(at_);
   }
   connection(const connection&) = delete;
   connection& operator=(const connection&) = delete;
@@ -191,14 +213,8 @@ private:
     http_question x;
     for (const auto& part : target->path) x.path += "/" + part;
     x.parameters = target->query;
-    error_code error;
-    const auto from = stream_.socket().remote_endpoint(error).address();
-    const auto here = error ? from : stream_.socket().local_endpoint(error).address();
-    const auto host = r[http::field::host];
-    x.from_here = !error && (from == here || is_usual_loopback(from))
-                  && std::none_of(r.begin(), r.end(), is_proxy_header)
-                  && r.count(http::field::origin) == 0
-                  && names_this_host({host.data(), host.size()});
+    x.socket_name = all_.name;
+    x.by_socket = at_.is_unix;
     if (auto ready = all_.to.now(x)) return send(std::move(*ready));
     // The connection is moved along, so that it ends in the thread of the server.
     asio::post(all_.slow, [self = shared_from_this(), x = std::move(x)]() mutable {
@@ -226,14 +242,45 @@ private:
   }
 
   beast_server& all_;
-  tcp_stream stream_;
+  listener& at_;
+  any_stream stream_;
   beast::flat_buffer buffer_{64 * 1024};
   http::request_parser<http::empty_body> parser_;
   http::response<http::string_body> response_;
 };
 
-void beast_server::serve(tcp_socket socket) {
-  std::make_shared<connection>(*this, std::move(socket))->start();
+void beast_server::serve(listener& at, any_socket socket) {
+  std::make_shared<connection>(*this, at, std::move(socket))->start();
+}
+
+/// `distrust` returns why the connected server must not get the request; empty if it may.
+http_result exchange_with(const std::vector<any_protocol::endpoint>& endpoints,
+                          const std::string& host, const std::string& target,
+                          const std::function<std::string(any_socket&)>& distrust) {
+  asio::io_context io;
+  any_stream to(io);
+  beast::flat_buffer buffer{64 * 1024}; // Beast throws at a trailer with a longer field.
+  http::request<http::empty_body> question{http::verb::get, target, 11};
+  question.set(http::field::host, host);
+  http::response_parser<http::string_body> answer;
+  answer.body_limit(256 * 1024 * 1024);
+  std::string why;
+  const auto failed = [&](error_code error) {
+    if (error) why = error.message();
+    return !why.empty();
+  };
+  to.expires_after(client_patience); // The functions that block know no time limit.
+  to.async_connect(endpoints, [&](error_code e, const any_protocol::endpoint&) {
+    if (!e && distrust) why = distrust(to.socket());
+    if (failed(e)) return;
+    http::async_write(to, question, [&](error_code e2, std::size_t) {
+      if (failed(e2)) return;
+      http::async_read(to, buffer, answer, [&](error_code e3, std::size_t) { failed(e3); });
+    });
+  });
+  io.run();
+  if (!why.empty()) return {0, why};
+  return {answer.get().result_int(), std::move(answer.get().body())};
 }
 
 } // namespace
@@ -244,7 +291,8 @@ std::unique_ptr<http_server> serve_http(const std::string& address, http_server:
   server->to = std::move(to);
   why = server->listen(address);
   if (!why.empty()) return nullptr;
-  server->accept();
+  server->accept(server->port);
+  server->accept(server->local);
   server->thread = std::thread([all = server.get()] { all->io.run(); });
   return server;
 }
@@ -254,29 +302,22 @@ http_result http_get(const std::string& address, const std::string& target) {
   if (where.problem) return {0, where.problem.message};
   asio::io_context io;
   tcp::resolver resolver(io);
-  tcp_stream to(io);
-  beast::flat_buffer buffer{64 * 1024}; // Beast throws at a trailer with a longer field.
-  http::request<http::empty_body> question{http::verb::get, target, 11};
-  http::response_parser<http::string_body> answer;
-  answer.body_limit(256 * 1024 * 1024);
-  error_code failed;
-  // The functions that block know no time limit.
   error_code error;
-  const auto found = resolver.resolve(where.value.host, std::to_string(where.value.port), error);
+  std::vector<any_protocol::endpoint> endpoints;
+  for (const auto& x : resolver.resolve(where.value.host, std::to_string(where.value.port), error))
+    endpoints.emplace_back(x.endpoint());
   if (error) return {0, error.message()};
-  to.expires_after(client_patience);
-  to.async_connect(found, [&](error_code e, const tcp::endpoint& at) {
-    if ((failed = e)) return;
-    // A node answers to numbers only: names may be those of a page (see names_this_host).
-    question.set(http::field::host, cluster::to_string({at.address().to_string(), at.port()}));
-    http::async_write(to, question, [&](error_code e2, std::size_t) {
-      if ((failed = e2)) return;
-      http::async_read(to, buffer, answer, [&](error_code e3, std::size_t) { failed = e3; });
-    });
+  return exchange_with(endpoints, address, target, nullptr);
+}
+
+http_result socket_get(const std::string& name, const std::string& target) {
+  if (name.size() + 2 > sizeof(sockaddr_un::sun_path)) return {0, "its name is too long"};
+  return exchange_with({abstract_endpoint(name)}, "localhost", target, [&](any_socket& socket) {
+    const auto owner = peer_user(socket);
+    if (!owner || !name.starts_with(socket_prefix(*owner)))
+      return std::string{"another user has taken its name"};
+    return may_ask(::geteuid(), *owner) ? "" : fmt::format("it belongs to the user {}", *owner);
   });
-  io.run();
-  if (failed) return {0, failed.message()};
-  return {answer.get().result_int(), std::move(answer.get().body())};
 }
 
 std::string percent_encoded(std::string_view text) {

@@ -3,6 +3,10 @@
 // It answers when everything else is busy: it has a thread, connections and descriptors of its own,
 // and answers that block do not delay the others. Each connection carries one request.
 //
+// Beside its TCP port it has a Unix socket, for its own user and root. That socket is abstract, so
+// it needs no writable or shared directory. Such a socket has no permissions, so each end checks
+// the user of the other. Its name is random, or another user could take it first.
+//
 // Thread-safety: any thread.
 #pragma once
 
@@ -19,7 +23,8 @@ namespace rollcall::tool {
 struct http_question {
   std::string path;                                              ///< "/peers"
   std::vector<std::pair<std::string, std::string>> parameters{}; ///< decoded
-  bool from_here = false; ///< a program of this host sent it, and no page of a browser
+  std::string_view socket_name{};                                ///< of the server
+  bool by_socket = false; ///< it came through the Unix socket, so from this user or root
 
   /// Returns the first parameter of that name; empty if there is none.
   std::string parameter(std::string_view name) const {
@@ -62,6 +67,8 @@ struct http_result {
 };
 /// Sends GET to HOST:PORT, and waits at most ten seconds.
 http_result http_get(const std::string& address, const std::string& target);
+/// The same for the Unix socket with this `socket_name`.
+http_result socket_get(const std::string& name, const std::string& target);
 
 /// Encodes every byte: "a:" becomes "%61%3A".
 std::string percent_encoded(std::string_view);
