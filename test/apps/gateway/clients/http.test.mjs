@@ -2,7 +2,7 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { Agent, request } from "node:http"
-import { LongPoll, connect, gateway, join, keys, raw, until } from "./harness.mjs"
+import { LongPoll, connect, freePort, gateway, join, keys, raw, until } from "./harness.mjs"
 import { documentedProxy, exitAfterTests, installed, three } from "./network.mjs"
 
 exitAfterTests()
@@ -98,16 +98,18 @@ for (const name of ["haproxy", "nginx"])
     for (const x of people) await until(() => keys(x.presence).length === 2, "both still see both")
   })
 
-test("while neither of two gateways runs, HAProxy waits for whichever starts", { skip: !installed("haproxy") && "no haproxy: script/bootstrap --extended installs it" }, async t => {
-  const all = [await gateway(), await gateway()], proxy = await documentedProxy(t, "haproxy", all)
-  t.after(() => Promise.all(all.map(x => x.kill())))
-  for (const i of all.keys()) {
-    await Promise.all(all.map(x => x.kill()))
-    await until(async () => (await ask(proxy, "GET", "/health")).status === 503 && /web1 is DOWN/.test(proxy.log()), "both are down")
-    await new Promise(resolve => setTimeout(resolve, 1500)) // the next check
+test("while none of three gateways runs, HAProxy waits for whichever starts", { skip: !installed("haproxy") && "no haproxy: script/bootstrap --extended installs it" }, async t => {
+  await Promise.all([0, 1, 2].map(async first => {
+    const a = await gateway(), all = []
+    for (let i = 0; i < 3; ++i) all.push(i === first ? a : { http: `127.0.0.1:${await freePort()}` })
+    t.after(() => a.kill())
+    const proxy = await documentedProxy(t, "haproxy", all)
+    await a.kill()
+    await until(() => /backend '?rollcall'? has no server available/.test(proxy.log()), "all are down")
     const response = ask(proxy, "GET", "/api/topics/room")
     await new Promise(resolve => setTimeout(resolve, 1000))
-    all[i] = await gateway("--http", all[i].http)
-    assert.equal((await response).status, 200)
-  }
+    const again = await gateway("--http", a.http)
+    t.after(() => again.kill())
+    assert.equal((await response).status, 200, `gateway ${first}`)
+  }))
 })

@@ -101,12 +101,14 @@ const fetchTrusting = ca => (url, { method, headers, body, signal } = {}) => new
     x => resolve(new Response(Readable.toWeb(x), { status: x.statusCode, headers: x.headers }))).on("error", reject).end(body)
 })
 
-// Runs a proxy with the configuration that docs/operating/proxies.md shows, with these gateways. It uses
+export const proxySettings = name =>
+  readFileSync(`${process.env.ROLLCALL_DOCS}/../packaging/proxies/${name === "nginx" ? "nginx.conf" : "haproxy.cfg"}`, "utf8")
+
+// Runs a proxy with its configuration from packaging/proxies, with these gateways. It uses
 // TLS only if nginx gets a certificate, `tls`. Returns the address of the gateways behind it.
 export async function documentedProxy(t, name, gateways, tls) {
   const port = await freePort(), folder = mkdtempSync(tmpdir() + "/rollcall-"), file = folder + "/settings"
-  const page = readFileSync(process.env.ROLLCALL_DOCS + "/operating/proxies.md", "utf8")
-  const shown = page.match(new RegExp("```" + name + "\n([^]*?)```"))[1]
+  const shown = proxySettings(name)
     .replace(/^.*127\.0\.0\.1:4010.*\n/gm, "")
     .replace(/^.*127\.0\.0\.1:4000.*\n/gm, line => gateways.map((x, i) => line.replace("127.0.0.1:4000", x.http).replace("web1", "web" + i)).join(""))
     .replace(/^( *ssl_certificate(_key)?) .*\n/gm, (_, directive, isKey) => tls ? `${directive} ${isKey ? tls.keyFile : tls.ca};\n` : "")

@@ -1,5 +1,4 @@
-// Behind nginx, with the configuration that docs/operating/proxies.md shows: only its addresses and
-// files are replaced.
+// Behind nginx, with packaging/proxies/nginx.conf: only its addresses and files are replaced.
 import test from "node:test"
 import assert from "node:assert/strict"
 import https from "node:https"
@@ -10,7 +9,7 @@ import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { Program, WebSocket, connect, freePort, gateway, join, keys, raw, token, until, within } from "./harness.mjs"
 import { certificate } from "./identity.mjs"
-import { exitAfterTests } from "./network.mjs"
+import { exitAfterTests, proxySettings } from "./network.mjs"
 
 exitAfterTests()
 
@@ -28,10 +27,9 @@ writeFileSync(secret, "0123456789abcdef0123456789abcdef")
 
 // Starts nginx before the gateway `a`, and before `b`, if there is one.
 async function proxy(t, port, a, b) {
-  const page = readFileSync(process.env.ROLLCALL_DOCS + "/operating/proxies.md", "utf8")
-  let shown = page.match(/```nginx\n([^]*?)```/)[1]
+  let shown = proxySettings("nginx")
   const replace = (from, to) => {
-    assert.ok(shown.includes(from), `the page has ${from}`)
+    assert.ok(shown.includes(from), `the file has ${from}`)
     shown = shown.replaceAll(from, to)
   }
   replace("server 127.0.0.1:4000 ", `server ${a.http} `)
