@@ -209,7 +209,7 @@ struct gateway_options {
   std::string http = "127.0.0.1:0";         ///< HOST:PORT; port 0: any
   std::string http_cert, http_key;          ///< PEM files; both or none
   std::string http_passphrase;              ///< of an encrypted key
-  bool insecure_http = false;               ///< allow plain HTTP, and no tokens, beyond loopback
+  bool insecure_http = false;               ///< allow plain HTTP on a non-loopback address
   std::string jwt_secret_file;              ///< HS256, HS384, HS512
   std::string jwt_key_file;                 ///< public keys or certificates (PEM), or JSON Web Keys
   std::vector<std::string> jwt_audiences;   ///< a token is for one of them (`aud`); empty: any
@@ -261,7 +261,7 @@ struct gateway_options {
   std::function<void(std::uint64_t actor, std::string_view reason)> departed{};
 
   // docs/web/authentication.md describes the following options.
-  std::string jwt_key_url{};              ///< an https URL of a JSON Web Key Set
+  std::string jwt_key_url{};              ///< https, of a key set; needs an issuer or audience
   std::string jwt_ca_file{};              ///< the CAs (PEM) for that URL; empty: the system's
   std::vector<std::string> jwt_issuers{}; ///< a token's `iss` must be one of them; empty: any
   /// Rules that give permissions, such as "read, track on room:*, user:{sub}".
@@ -278,6 +278,9 @@ struct gateway_options {
   /// The directory of the file that stores the bans. Empty means `$STATE_DIRECTORY`, and otherwise
   /// `rollcall` in the XDG state directory.
   std::string state_directory{};
+  /// Gives all permissions to every client, even of another host or behind a proxy. Without it, a
+  /// non-loopback `http`, `trusted_proxies` and `insecure_http` need tokens or `authorize`.
+  bool no_tokens = false;
 };
 
 } // namespace rollcall::gateway

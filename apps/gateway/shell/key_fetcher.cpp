@@ -24,9 +24,6 @@ key_fetcher::start(context& c, boost::asio::io_context& io) {
   if (failure && !failure->temporary)
     return problem{errc::bad_option, self->option_ + ": " + failure->why};
   self->conclude(failure);
-  if (options.jwt_issuers.empty() && options.jwt_audiences.empty())
-    c.warn("the gateway accepts every token that the provider signs, even one for another "
-           "application: give --jwt-issuer and --jwt-audience");
   return self;
 }
 

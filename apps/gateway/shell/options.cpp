@@ -50,9 +50,14 @@ std::string check_access_values(const gateway_options& o) {
       return "--backend-event \"" + name + "\": " + std::string{why};
   for (const auto& [option, values] : {std::pair{"--jwt-issuer", &o.jwt_issuers},
                                        std::pair{"--jwt-audience", &o.jwt_audiences}})
-    for (const auto& value : *values)
+    for (const auto& value : *values) {
+      if (value.empty()) return std::string{option} + " must not be empty";
       if (const auto why = value_mistake(value); !why.empty())
         return option + (" \"" + value + "\": ").append(why);
+    }
+  if (!o.jwt_key_url.empty() && o.jwt_issuers.empty() && o.jwt_audiences.empty())
+    return "--jwt-key-url alone would accept the provider's tokens for other applications: add "
+           "--jwt-audience with the aud claim of your tokens, or --jwt-issuer with their iss claim";
   return check_meta_claims(o.meta_claims);
 }
 
@@ -62,18 +67,22 @@ problem validate(const gateway_options& o) {
   if (parsed.problem) return parsed.problem;
   if (o.http_cert.empty() != o.http_key.empty())
     return bad("--http-cert and --http-key go together: give both or none");
-  const bool encrypted = !o.http_cert.empty();
-  const bool tokens = verifies_tokens(o) || o.authorize;
-  if (!cluster::is_loopback(parsed.value.host) && !o.insecure_http) {
-    if (!encrypted)
-      return {errc::not_loopback,
-              "plain HTTP is for loopback only: give --http-cert and --http-key, let a proxy do "
-              "TLS, or allow it with --insecure-http"};
-    if (!tokens)
-      return {errc::not_loopback,
-              "without tokens, every client would have all permissions: give --jwt-secret-file, "
-              "--jwt-key-file or --jwt-key-url, or allow it with --insecure-http"};
-  }
+  const bool is_local = cluster::is_loopback(parsed.value.host);
+  if (!is_local && o.http_cert.empty() && !o.insecure_http)
+    return {errc::not_loopback,
+            "plain HTTP is for loopback only: give --http-cert and --http-key, let a proxy do "
+            "TLS, or allow it with --insecure-http"};
+  const char* exposed_by = !is_local                    ? "a non-loopback --http address"
+                           : !o.trusted_proxies.empty() ? "--trusted-proxy"
+                           : o.insecure_http            ? "--insecure-http"
+                                                        : nullptr;
+  if (exposed_by != nullptr && !verifies_tokens(o) && !o.authorize && !o.no_tokens)
+    return {is_local ? errc::bad_option : errc::not_loopback,
+            std::string{exposed_by}
+                + " needs tokens: add --jwt-secret-file, --jwt-key-file or --jwt-key-url, or give "
+                  "every client all permissions with --no-tokens (no_tokens in C++)"};
+  if (o.no_tokens && verifies_tokens(o))
+    return bad("this gateway has keys for tokens: remove --no-tokens");
   if (auto why = check_access_options(o); !why.empty()) return bad(std::move(why));
   if (o.max_connections == 0 || o.client.max_channels == 0 || o.max_listed == 0)
     return bad("--max-connections, --max-channels and --max-listed must be at least 1");

@@ -36,8 +36,11 @@ constexpr option_row<gateway_options> table[] = {
      [](gateway_options& x) -> option_value { return &x.http_cert; }, form::not_empty},
     {nullptr, "http-key", "FILE", "private key for HTTPS (PEM)",
      [](gateway_options& x) -> option_value { return &x.http_key; }, form::not_empty},
-    {nullptr, "insecure-http", "", "allow plain HTTP and clients without tokens on a non-loopback address",
+    {nullptr, "insecure-http", "", "allow plain HTTP on a non-loopback address",
      [](gateway_options& x) -> option_value { return &x.insecure_http; }},
+    {nullptr, "no-tokens", "",
+     "serve other hosts, or a proxy, without tokens; every client has all permissions",
+     [](gateway_options& x) -> option_value { return &x.no_tokens; }},
     {nullptr, "jwt-secret-file", "FILE",
      "require JWTs signed with the secret in this file (HS256, HS384, HS512)",
      [](gateway_options& x) -> option_value { return &x.jwt_secret_file; }, form::not_empty},
@@ -121,6 +124,10 @@ void add_gateway_options(option_reader& all, gateway_options& to) {
     all.check_comments(flag, gateway::cut_list_mistake, gateway::cut_list_doubt);
   for (const auto* flag : {"backend-event", "meta-claim", "origin", "trusted-proxy"})
     all.split_quoted(flag);
+  for (const auto* flag : {"jwt-secret-file", "jwt-key-file", "jwt-key-url", "jwt-ca-file",
+                           "jwt-issuer", "jwt-audience", "event-sender", "backend-event",
+                           "meta-claim"})
+    all.mark_as_guard(flag);
 }
 
 int run_gateway(const std::vector<std::string>& args) {

@@ -186,6 +186,13 @@ option_reader::option* option_reader::find(std::string_view flag) {
   return found == all_.end() ? nullptr : &*found;
 }
 
+option_reader::option* option_reader::find_variable(std::string_view name) {
+  const auto flag = flag_of(name);
+  if (flag == "help" || variable_of(flag) != name) return nullptr;
+  auto* found = find(flag);
+  return found != nullptr ? found : find(flag + "-file");
+}
+
 std::string_view option_reader::nearest(std::string_view name) const {
   std::vector<std::string_view> names;
   names.reserve(all_.size());
@@ -244,6 +251,7 @@ std::string option_reader::read_environment(const std::vector<std::string>& vari
   for (const std::string_view x : variables) {
     const auto name = x.substr(0, x.find('='));
     const auto value = x.substr(std::min(name.size() + 1, x.size()));
+    if (auto* to = find_variable(name)) to->variable = name;
     if (value.empty()) continue; // a template did not fill it
     if (is_service_link(name, value))
       links.push_back(name);
@@ -263,12 +271,8 @@ std::string option_reader::read_variable(std::string_view name, const std::strin
                                          const std::set<const option*>& before) {
   const auto flag = flag_of(name);
   if (flag == "options" || flag == "command") return {}; // of the systemd unit
-  auto* to = find(flag);
-  // JWT_SECRET holds what --jwt-secret-file names; TLS_KEY may hold the key itself, too, which must
-  // not be taken for a path: errors show paths.
-  const bool is_content = to == nullptr || value.find("-----BEGIN ") != std::string::npos;
-  if (to == nullptr) to = find(flag + "-file");
-  if (to == nullptr || flag == "help" || variable_of(flag) != name) {
+  auto* to = find_variable(name);
+  if (to == nullptr) {
     const auto meant = flag == "help" ? std::string_view{} : nearest(flag);
     warnings_.push_back(fmt::format("{} does not match any option{}", name,
                                     did_you_mean(meant.empty() ? "" : variable_of(meant))));
@@ -278,7 +282,9 @@ std::string option_reader::read_variable(std::string_view name, const std::strin
   if (!to->given.empty() && !is_list(*to))
     return fmt::format("{}: conflicts with {}: remove one of them", name, to->given);
   const std::string place{name};
-  if (is_content) {
+  // JWT_SECRET holds what --jwt-secret-file names; TLS_KEY may hold the key itself, too, which must
+  // not be taken for a path: errors show paths.
+  if (to->flag != flag || value.find("-----BEGIN ") != std::string::npos) {
     const auto path = file_in_memory(value);
     auto why =
         path.empty() ? place + ": out of memory while storing the value" : set(*to, place, path);
@@ -327,6 +333,13 @@ std::string option_reader::read_file(const std::string& path) {
       if (auto why = set(*to, place, value); !why.empty()) return why;
   }
   return read.why.empty() ? read.why : fmt::format("{}, line {}: {}", path, read.line, read.why);
+}
+
+std::string option_reader::check_guards() const {
+  for (const auto& x : all_)
+    if (x.is_guard && !x.variable.empty() && x.given.empty())
+      return x.variable + " is empty, which would turn a check off: give it a value, or remove it";
+  return {};
 }
 
 void option_reader::describe(po::options_description& to) const {

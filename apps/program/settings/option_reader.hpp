@@ -61,6 +61,9 @@ public:
     find(flag)->comment_mistake = mistake;
     find(flag)->comment_doubt = doubt;
   }
+  /// Marks an option without which a check is off, so that an empty variable must not unset it.
+  /// Requires that the flag was added.
+  void mark_as_guard(std::string_view flag) { find(flag)->is_guard = true; }
   /// Sets the heading under which `help` lists the rows that are added next.
   void begin_section(std::string heading) { section_ = std::move(heading); }
 
@@ -68,6 +71,8 @@ public:
   std::string read_arguments(const std::vector<std::string>&);
   std::string read_environment(const std::vector<std::string>& variables);
   std::string read_file(const std::string& path);
+  /// Call it after all sources. It rejects a guard that has a variable, but no value from anywhere.
+  std::string check_guards() const;
 
   /// Returns what to tell about variables that name no option, and about doubtful comments.
   const std::vector<std::string>& warnings() const noexcept { return warnings_; }
@@ -99,6 +104,8 @@ private:
     std::string given{}; ///< where, and the last value; empty if it was not given
     bool whole_lines = false;
     bool splits_quoted = false;
+    bool is_guard = false;
+    std::string variable{}; ///< the one that names it, even without a value
     comment_check comment_mistake = nullptr, comment_doubt = nullptr;
   };
 
@@ -112,6 +119,8 @@ private:
   /// Sets the value. `place`: where it was given.
   static std::string set(option&, const std::string& place, std::string text);
   option* find(std::string_view flag);
+  /// Returns the option that a variable sets or whose file it holds; null if there is none.
+  option* find_variable(std::string_view name);
   /// Returns the option with the most similar name; empty if none is similar.
   std::string_view nearest(std::string_view name) const;
   /// Returns the options that an earlier source has set, and that a later one

@@ -44,7 +44,7 @@ constexpr option_row<node_options> program_table[] = {
     {nullptr, "config", "FILE",
      "read options from a file of NAME = VALUE lines; the command line and the environment take "
      "precedence, but the values of a repeatable option are combined",
-     [](node_options& x) -> option_value { return &x.config_file; }},
+     [](node_options& x) -> option_value { return &x.config_file; }, option_form::not_empty},
     {nullptr, "help", nullptr, "print this help and exit; -h does the same",
      [](node_options& x) -> option_value { return &x.help; }},
 };
@@ -119,10 +119,12 @@ parse_node_options(const std::vector<std::string>& args, const more_options& mor
   all.begin_section("Process options");
   all.add<node_options>(program_table, o);
   all.skip_retired_options();
+  for (const auto* flag : {"config", "tls-crl"}) all.mark_as_guard(flag);
   auto why = all.read_arguments(args);
   if (o.help) return early_end{exit_ok, help_of(more, all)};
   if (why.empty()) why = all.read_environment(variables);
   if (why.empty() && !o.config_file.empty()) why = all.read_file(o.config_file);
+  if (why.empty()) why = all.check_guards();
   if (why.empty()) why = finish(all, o);
   if (why.empty() && more.check) why = more.check(o);
   if (!why.empty()) return bad_arguments(more.program, why);

@@ -19,7 +19,7 @@ if (!installed("nginx")) {
 
 const rounds = 10
 const tls = certificate(), origin = "https://example.org", secret = "0123456789abcdef".repeat(2)
-const signed = claims => token({ exp: Math.floor(Date.now() / 1000) + 3600, ...claims }, { secret })
+const signed = claims => token({ aud: "app", exp: Math.floor(Date.now() / 1000) + 3600, ...claims }, { secret })
 const backend = signed({ role: "service_role" }), headers = { authorization: "Bearer " + backend }
 const settings = ["--origin", origin, "--trusted-proxy", "127.0.0.1", "--jwt-secret-file", file(secret),
   "--config", file(manualBlocks("Rules")[0] + "allow = read, track on realtime:online\n")]

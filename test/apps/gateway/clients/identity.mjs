@@ -41,7 +41,7 @@ export class SigningKey {
     this.jwk = { ...pair.publicKey.export({ format: "jwk" }), kid, alg, use: "sig" }
   }
   token(claims, header = {}) {
-    const text = [{ alg: this.jwk.alg, typ: "JWT", kid: this.jwk.kid, ...header }, claims]
+    const text = [{ alg: this.jwk.alg, typ: "JWT", kid: this.jwk.kid, ...header }, { aud: "app", ...claims }]
       .map(x => Buffer.from(JSON.stringify(x)).toString("base64url")).join(".")
     return `${text}.${sign("sha256", Buffer.from(text), { key: this.privateKey, dsaEncoding: "ieee-p1363" }).toString("base64url")}`
   }
@@ -62,7 +62,7 @@ export class Provider {
     await once(server.listen(port, "127.0.0.1"), "listening")
     t.after(() => { server.close(); server.closeAllConnections() })
     provider.origin = `https://127.0.0.1:${server.address().port}`
-    provider.options = ["--jwt-key-url", provider.origin + "/keys", "--jwt-ca-file", identity.ca]
+    provider.options = ["--jwt-key-url", provider.origin + "/keys", "--jwt-ca-file", identity.ca, "--jwt-audience", "app"]
     return provider
   }
 }

@@ -98,7 +98,6 @@ describe("an identity provider", { concurrency: 4 }, () => {
     const next = new SigningKey("next"), last = new SigningKey("last"), provider = await providerOf(t, ec)
     const a = await withKeys(t, ...provider.options, ...rule)
     const requestsAtStart = provider.requests.length
-    await until(() => a.log.includes("even one for another application"), "the warning about iss and aud")
     assert.equal(await rejection(a, ec.token({ sub: "ada" })), "")
     assert.match(await rejection(a, next.token({ sub: "ada" }, { kid: "ec" })), /signature is invalid/)
     assert.equal(provider.requests.length, requestsAtStart)
@@ -178,7 +177,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
 
   test("a gateway that starts while the provider is away is ready once it has the keys", async t => {
     const port = await freePort(), health = `127.0.0.1:${await freePort()}`
-    const a = await started(t, "--jwt-key-url", `https://127.0.0.1:${port}/keys`, "--jwt-ca-file", identity.ca, "--health", health, ...rule)
+    const a = await started(t, "--jwt-key-url", `https://127.0.0.1:${port}/keys`, "--jwt-ca-file", identity.ca, "--jwt-audience", "app", "--health", health, ...rule)
     await until(() => /cannot connect.*is not ready until/.test(a.log), "the warning")
     for (const host of [a.http, health]) {
       const response = await fetch(`http://${host}/ready`)
@@ -212,10 +211,10 @@ describe("an identity provider", { concurrency: 4 }, () => {
   test("a wrong certificate, URL or key set is refused at the start with its cause", async t => {
     const provider = await providerOf(t, ec), otherName = certificate("DNS:id.example.org")
     const misnamed = await Provider.start(t, otherName)
-    assert.match(await startError("--jwt-key-url", provider.origin), /certificate is not trusted.*--jwt-ca-file/)
+    assert.match(await startError("--jwt-key-url", provider.origin, "--jwt-audience", "app"), /certificate is not trusted.*--jwt-ca-file/)
     assert.match(await startError(...misnamed.options), /not trusted \(IP address mismatch/)
     assert.match(await startError(...misnamed.options.map(x => x.replace("127.0.0.1", "localhost"))), /not trusted \(hostname mismatch/)
-    assert.match(await startError("--jwt-key-url", provider.origin, "--jwt-ca-file", file("text")), /--jwt-ca-file.*holds no certificate/)
+    assert.match(await startError("--jwt-key-url", provider.origin, "--jwt-audience", "app", "--jwt-ca-file", file("text")), /--jwt-ca-file.*holds no certificate/)
     assert.match(await startError("--jwt-key-url", provider.origin.replace("https", "http")), /must start with https/)
     assert.deepEqual([...provider.requests, ...misnamed.requests], [])
     const body = x => response => response.end(JSON.stringify(x)), large = JSON.stringify({ keys: [ec.jwk], more: "x".repeat(300_000) })
@@ -243,7 +242,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
     }
     const a = await withKeys(t, ...provider.options.map(x => x.replace("127.0.0.1", "localhost")), "--jwt-secret-file", file(secret), ...rule)
     assert.equal(names[0], "localhost")
-    assert.equal(await rejection(a, token({}, { secret })), "")
+    assert.equal(await rejection(a, token({ aud: "app" }, { secret })), "")
     assert.match(await rejection(a, token({}, { secret: "published" })), /signature is invalid/)
     provider.keys = [next.jwk]
     a.child.kill("SIGHUP")

@@ -69,7 +69,7 @@ class Trusting extends WebSocket {
 
 test("channels, topics with a slash and the page work behind nginx", async t => {
   const port = await freePort()
-  const a = await gateway("--origin", `https://127.0.0.1:${port}`, "--trusted-proxy", "127.0.0.1")
+  const a = await gateway("--origin", `https://127.0.0.1:${port}`, "--trusted-proxy", "127.0.0.1", "--no-tokens")
   t.after(() => a.stop())
   await proxy(t, port, a)
 
@@ -129,7 +129,7 @@ test("nginx sends clients to gateways as soon as they are back", async t => {
 
 test("behind nginx one client does not use up the rate of another", async t => {
   const port = await freePort()
-  const a = await gateway("--trusted-proxy", "127.0.0.1", "--join-rate", "1")
+  const a = await gateway("--trusted-proxy", "127.0.0.1", "--join-rate", "1", "--no-tokens")
   t.after(() => a.stop())
   await proxy(t, port, a)
   const track = options => ask(port, "/presence/api/topics/t/presences", { method: "POST", body: { ttl: "1h" }, ...options })

@@ -286,7 +286,7 @@ test("pages of other origins may not connect", async t => {
 test("plain HTTP beyond loopback needs --insecure-http; a certificate needs its key", async () => {
   for (const args of [["--http", "0.0.0.0:0"], ["--http-cert", "x"]])
     await assert.rejects(gateway(...args), /--insecure-http|--http-key/)
-  const a = await gateway("--http", "0.0.0.0:0", "--insecure-http")
+  const a = await gateway("--http", "0.0.0.0:0", "--insecure-http", "--no-tokens")
   await a.stop()
 })
 

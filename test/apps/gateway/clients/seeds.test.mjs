@@ -22,7 +22,7 @@ const listed = x => until(async () => {
 async function start(t, name, seed, { listen, http, executable } = {}) {
   const place = { listen: listen ?? await address(), http: http ?? await address(), executable }
   const x = await Program.start(["--name", name, "--listen", place.listen, "--http", place.http, "--seed", seed,
-    "--trusted-proxy", "127.0.0.1", "--join-rate", "100000"], { executable })
+    "--trusted-proxy", "127.0.0.1", "--no-tokens", "--join-rate", "100000"], { executable })
   t.after(() => x.kill())
   await x.ask("track", { as: name, topic: "room", key: name })
   return Object.assign(x, { again: () => start(t, name, seed, place) })

@@ -4,8 +4,9 @@ import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { createPublicKey } from "node:crypto"
 import { writeFileSync } from "node:fs"
+import { application } from "./application.mjs"
 import { Program, gateway, patience, token, until } from "./harness.mjs"
-import { SigningKey, file, manualBlocks } from "./identity.mjs"
+import { Provider, SigningKey, certificate, file, manualBlocks } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
 exitAfterTests()
@@ -45,6 +46,40 @@ test("a setting that would open a topic or turn a guard off is refused with its 
   for (const argument of ['--backend-event="alert"', "--meta-claim='role'", '--allow="read on a"', '--jwt-audience="app"'])
     refused([argument], {}, /quotes.*remove them/)
   refused([], { ROLLCALL_JWT_AUDIENCE: "\n" }, /only a line break/)
+})
+
+test("an empty variable turns no check off, and is ignored if the option has a value or guards nothing", () => {
+  const start = (args, env) => run(["gateway", ...args], env)
+  const guards = ["JWT_SECRET", "JWT_SECRET_FILE", "JWT_KEY", "JWT_KEY_FILE", "JWT_KEY_URL", "JWT_CA_FILE", "JWT_ISSUER", "JWT_AUDIENCE",
+    "EVENT_SENDER", "BACKEND_EVENT", "META_CLAIM", "TLS_CRL", "CONFIG"]
+  for (const [name, value] of [...guards.map(x => [x, ""]), ["JWT_ISSUER", " "], ["JWT_AUDIENCE", "[]"]]) {
+    const { status, stderr } = start([], { ["ROLLCALL_" + name]: value })
+    assert.match(stderr, new RegExp(`ROLLCALL_${name} is empty.*give it a value`))
+    assert.equal(status, 2)
+  }
+  assert.match(start(["--config", ""]).stderr, /--config: must not be empty/)
+  assert.equal(start(config("jwt-secret-file = " + tokens[1]), { ROLLCALL_JWT_SECRET: "", ROLLCALL_ORIGIN: "", ROLLCALL_SEED: "" }).status, 0)
+})
+
+test("only --no-tokens serves other hosts or a proxy without tokens", () => {
+  const { ca, keyFile } = certificate(), start = (...args) => run(["gateway", ...args])
+  for (const args of [["--trusted-proxy", "127.0.0.1"], ["--insecure-http"], ["--http", "0.0.0.0:0", "--insecure-http"],
+    ["--http", "0.0.0.0:0", "--http-cert", ca, "--http-key", keyFile]]) {
+    const { status, stderr } = start(...args)
+    assert.match(stderr, /needs tokens: add --jwt-secret-file.*--no-tokens/)
+    assert.deepEqual([status, start(...args, "--no-tokens").status, start(...args, ...tokens).status], [2, 0, 0], args.join(" "))
+  }
+  assert.match(start("--http", "0.0.0.0:0", "--no-tokens").stderr, /plain HTTP is for loopback only/)
+  assert.match(start("--no-tokens", ...tokens).stderr, /remove --no-tokens/)
+})
+
+test("an embedded gateway needs tokens for a proxy, too", async () => {
+  await assert.rejects(application(["--name", "a", "--trusted-proxy", "127.0.0.1"], {}), /needs tokens.*no_tokens/)
+})
+
+test("a provider's keys need an issuer or an audience", async t => {
+  const provider = await Provider.start(t, certificate())
+  await assert.rejects(gateway("--jwt-key-url", provider.origin), /other applications: add --jwt-audience/)
 })
 
 test("a comment that may be a part of the value gets a warning, and the gateway starts", () => {

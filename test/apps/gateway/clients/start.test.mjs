@@ -34,7 +34,7 @@ test("no route responds before the presences of the peers have arrived", async t
   t.after(() => n.kill())
   await n.ask("track", { as: "ada", topic: "room", key: "ada" })
   await n.suspend()
-  const a = await gateway(...trust, "--seed", n.ready.listen, "--alone-after", "10min")
+  const a = await gateway(...trust, "--no-tokens", "--seed", n.ready.listen, "--alone-after", "10min")
   t.after(() => a.stop())
   const socket = connect(a), tab = join(socket, "room", { track: false })
   t.after(() => socket.disconnect())
@@ -61,7 +61,7 @@ test("a local secret works while the provider is down, and when it publishes no 
   provider.respond = response => response.writeHead(503).end()
   const a = await gateway(...trust, ...provider.options, "--jwt-secret-file", file(secret), "--allow", "read, track on *")
   t.after(() => a.stop())
-  const local = token({ sub: "ada" }, { secret }), foreign = new SigningKey("one").token({ sub: "bob" })
+  const local = token({ sub: "ada", aud: "app" }, { secret }), foreign = new SigningKey("one").token({ sub: "bob" })
   const status = async jwt => (await fetch(`${a.url}/api/topics/room?token=${jwt}`, { headers: proxied })).status
   for (const ofProvider of [503, 401]) {
     await until(async () => await status(foreign) === ofProvider, `status ${ofProvider}`)
@@ -81,7 +81,7 @@ test("with --wait-for-dns, no route responds until a seed is resolved or a peer 
   const executable = file(`#!/bin/sh
     mkfifo "$0.pipe" && exec unshare -rm sh -c 'mount --bind "$0" /etc/hosts && exec "$ROLLCALL" "$@"' "$0.pipe" "$@"`)
   chmodSync(executable, 0o700)
-  const a = await Program.start(["--name", "a", ...trust, "--seed", `localhost:${await freePort()}`, "--wait-for-dns", "--alone-after", "1ms"], { executable })
+  const a = await Program.start(["--name", "a", ...trust, "--no-tokens", "--seed", `localhost:${await freePort()}`, "--wait-for-dns", "--alone-after", "1ms"], { executable })
   t.after(() => a.kill())
   await until(async () => /resolved/.test(await (await fetch(a.url + "/ready")).text()), "the reason")
   await checkAllRoutes(a, /resolved/)
@@ -107,7 +107,7 @@ test("a restarted seed lists everybody, and does not wait for a tab that was clo
 
 test("a gateway that shares no tracker with its peer says so to the proxy", async t => {
   const n = await Program.start(["--name", "n", "--tracker", "jobs"], { command: "node" })
-  const a = await gateway(...trust, "--seed", n.ready.listen, "--alone-after", "10min")
+  const a = await gateway(...trust, "--no-tokens", "--seed", n.ready.listen, "--alone-after", "10min")
   t.after(() => Promise.all([a.stop(), n.stop()]))
   await until(async () => /shares no tracker/.test(await (await fetch(a.url + "/api/topics", { headers: proxied })).text()), "the cause")
   await assert.rejects(raw(a, { headers: proxied }), { status: 503 })
