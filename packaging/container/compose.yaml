@@ -32,4 +32,8 @@ services:
     command: [gateway, --name=gateway, --listen=0.0.0.0:4001, --advertise=gateway:4001, --insecure,
               --cluster-name=compose, --seed=a:4001, --seed=b:4001, --seed=c:4001,
               --http=0.0.0.0:8080, --insecure-http, --no-tokens, --health=0.0.0.0:9100]
-    ports: ["127.0.0.1:8080:8080"]
+    ports: ["127.0.0.1:8080:8080"] # Before you publish it to other hosts, replace --no-tokens with keys.
+    volumes: ["gateway:/var/lib/rollcall"] # for the bans
+
+volumes:
+  gateway:

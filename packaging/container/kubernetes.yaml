@@ -10,7 +10,8 @@
 #     openssl rand -base64 32 >secret && kubectl create secret generic rollcall-tokens --from-file=secret
 #
 # A cert-manager secret has the same keys; request the usages "server auth" and "client auth". Pods
-# load a renewed secret by themselves. Your ingress terminates TLS for browsers.
+# load a renewed secret by themselves. Your ingress terminates TLS for browsers. Each pod keeps
+# the bans on a volume of the default storage class.
 apiVersion: v1
 kind: Service
 metadata:
@@ -77,6 +78,7 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch # or each start would open the bans to the group
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: rollcall
@@ -128,8 +130,14 @@ spec:
           volumeMounts: # without subPath, which would keep renewed secrets from the pod
             - {name: tls, mountPath: /tls, readOnly: true}
             - {name: tokens, mountPath: /tokens, readOnly: true}
+            - {name: state, mountPath: /var/lib/rollcall}
       volumes:
         - name: tls
           secret: {secretName: rollcall-tls, defaultMode: 0440}
         - name: tokens
           secret: {secretName: rollcall-tokens, defaultMode: 0440}
+  volumeClaimTemplates:
+    - metadata: {name: state}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: 1Gi}}
