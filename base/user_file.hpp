@@ -28,8 +28,8 @@ std::string_view without_mark(std::string_view) noexcept;
 /// that may be data, such as a revocation list whose BEGIN line is damaged.
 std::optional<std::string> checked_pem(std::string_view file);
 /// The error for such a file, without its subject.
-inline constexpr const char* not_pem =
-    "is not valid PEM: it must be UTF-8 text with whole blocks, real line breaks, and # before each "
-    "comment (convert other forms with openssl)";
+inline constexpr const char* not_pem = "is not valid PEM: it must be UTF-8 text with whole blocks, "
+                                       "real line breaks, and # before each "
+                                       "comment (convert other forms with openssl)";
 
 } // namespace rollcall

@@ -117,10 +117,9 @@ TEST_CASE("pids and refs are keys of hash tables") {
 }
 
 TEST_CASE("a meta is parsed from JSON text") {
-  CHECK(meta::from_json(
-            " {\r\n\t\"b\" : [ 1 , -2.50, {} , [] ],\"a\":null,\"c\":true} \n")
-            .to_json()
-        == R"({"a":null,"b":[1,-2.5,{},[]],"c":true})");
+  CHECK(
+      meta::from_json(" {\r\n\t\"b\" : [ 1 , -2.50, {} , [] ],\"a\":null,\"c\":true} \n").to_json()
+      == R"({"a":null,"b":[1,-2.5,{},[]],"c":true})");
   CHECK(meta::from_json("{}") == meta{});
   CHECK(meta::from_json(R"({"a":1,"a":false})") == meta{{"a", false}});
   CHECK(meta::from_json(R"({"s":"\"\\\/\b\f\n\r\t\u0041\u00e9\u20AC\ud83d\ude00é"})")

@@ -29,10 +29,10 @@ TEST_CASE("user_file: PEM may be indented, and may have comments and what tools 
   const std::string block = "-----BEGIN A-----\nAAAA\n-----END A-----\n";
   CHECK(checked_pem("\xef\xbb\xbf  -----BEGIN A-----\r\n\tAAAA \r\n  -----END A-----") == block);
   CHECK(checked_pem("# -----BEGIN A-----\n#" + std::string(64, 'A') + "\n" + block) == block);
-  const std::string prose = GENERATE(
-      "Validity", "4096", "Bag Attributes", "subject=CN = a",
-      "pin-sha256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
-      "URI:http://example.org/pki/Certificates/Production/ExampleRootAuthority2027.crl");
+  const std::string prose =
+      GENERATE("Validity", "4096", "Bag Attributes", "subject=CN = a",
+               "pin-sha256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+               "URI:http://example.org/pki/Certificates/Production/ExampleRootAuthority2027.crl");
   CHECK(checked_pem(prose + "\n" + block + prose) == prose + "\n" + block + prose + "\n");
 }
 
