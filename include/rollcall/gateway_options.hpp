@@ -115,8 +115,8 @@ public:
 
   using sender = std::function<void(std::string event, rollcall::meta payload)>;
 
-  /// `rights` has a bit for each right that `allows` reports. `subject` is for `user`, and `renewal`
-  /// for `is_renewal`.
+  /// `rights` has a bit for each right that `allows` reports. `subject` is for `user`, and
+  /// `renewal` for `is_renewal`.
   answer(std::function<void(outcome)> to, sender tell, unsigned rights, bool http,
          std::string subject, bool renewal)
       : state_(std::make_shared<state>(std::move(to))),

@@ -273,8 +273,8 @@ std::string why_limited(const access_rule& rule, const grant& rights, claim_scop
   return {};
 }
 
-/// Returns true if the value contains the text that follows claim `i`, and so would reach the topics
-/// of another value: with t:{tenant}:*, the tenants "a" and "a:b" would share t:a:b:news.
+/// Returns true if the value contains the text that follows claim `i`, and so would reach the
+/// topics of another value: with t:{tenant}:*, the tenants "a" and "a:b" would share t:a:b:news.
 bool has_separator(const access_rule::pattern& pattern, std::size_t i, const std::string& value) {
   std::string_view separator = pattern.texts[i + 1];
   if (separator.ends_with('*'))

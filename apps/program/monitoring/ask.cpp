@@ -88,8 +88,9 @@ json::object get(const std::string& address, const std::string& target) {
   const auto node = object_in(health.body);
   const auto socket = string_in(node, "socket");
   if (socket.empty())
-    return fail(address + ": this is not the --health address of a node, or the node runs an older "
-                          "release: ask it with the rollcall of that release, or restart it");
+    return fail(address
+                + ": this is not the --health address of a node, or the node runs an older "
+                  "release: ask it with the rollcall of that release, or restart it");
   const auto answer = socket_get(socket, target);
   if (answer.status == 0)
     return fail(fmt::format("cannot use the socket of the node at {} ({}): run this command on the "

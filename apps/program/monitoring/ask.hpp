@@ -1,5 +1,5 @@
-// `rollcall peers`, `rollcall stats` and `rollcall why TOPIC KEY`: ask a node that runs, through the
-// Unix socket that its --health address names.
+// `rollcall peers`, `rollcall stats` and `rollcall why TOPIC KEY`: ask a node that runs, through
+// the Unix socket that its --health address names.
 #pragma once
 
 #include <string>
