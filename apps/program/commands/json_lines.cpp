@@ -1,5 +1,6 @@
 #include "program/commands/json_lines.hpp"
 
+#include "base/user_file.hpp"
 #include "json/read.hpp"
 #include "json/writer.hpp"
 
@@ -32,12 +33,11 @@ void line_splitter::keep(std::string_view tail) {
 }
 
 bool is_blank(std::string_view line) noexcept {
-  if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);
-  return line.find_first_not_of(" \t\r") == line.npos;
+  return without_mark(line).find_first_not_of(" \t\r") == line.npos;
 }
 
 std::variant<command, bad_line> parse_command(std::string_view line, std::size_t number) {
-  auto read = read_json(line, max_json_depth, number);
+  auto read = read_json(without_mark(line), max_json_depth, number);
   if (const auto* why = std::get_if<std::string>(&read)) return no_json(*why);
   auto* object = std::get<json::value>(read).if_object();
   if (!object)
