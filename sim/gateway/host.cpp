@@ -575,9 +575,9 @@ std::vector<gateway::peer_gateway> gateway_host::all() const {
   for (const auto x : list(gateway_topic)) visible.insert(x.ref());
   for (const auto x : stage_.nodes.machine(node_).state().table().dirty_list(gateway_topic))
     if (x.key() != name_ && !exited_before_start_.contains(std::string{x.key()}))
-      result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()), true,
-                        true, x.replica().inc, !stage_.nodes.sees(node_, starting_topic, x.key()),
-                        true, true, stage_.nodes.sees(node_, bans_topic, x.key())});
+      result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()),
+                        x.replica().inc, !stage_.nodes.sees(node_, starting_topic, x.key()),
+                        stage_.nodes.sees(node_, bans_topic, x.key())});
   return result;
 }
 
@@ -609,10 +609,6 @@ void gateway_host::send(const std::string& gateway, gateway::peer_message x) {
       if (!s.cuts.contains(way)) deliver();
     });
   }
-}
-
-void gateway_host::send_unconfirmed(const std::string&, const std::string&) {
-  stage_.fail("G4: an event was sent unconfirmed, though all gateways confirm");
 }
 
 void partition(stage& s, int a, int b, instant length) {

@@ -149,7 +149,6 @@ private:
   // -- peer_port
   std::optional<gateway::peer_gateway> find(const std::string& name) const override;
   void send(const std::string& gateway, gateway::peer_message) override;
-  void send_unconfirmed(const std::string&, const std::string&) override;
   void announce_open() override;
   void announce_bans(bool has_some) override;
   std::size_t max_bytes() const noexcept override { return 4096; }

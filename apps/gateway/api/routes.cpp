@@ -24,7 +24,7 @@ void renew_http_lease(core& c, const api_request& r, const respond& to) {
     if (const auto rejection = x.rejection()) return to(*rejection);
     c.leases->change(name, false, body, rights, to);
   };
-  if (!c.access.checks_leases(r.rights)) return renew({});
+  if (!c.access.checks_topics(r.rights)) return renew({});
   c.leases->locate(r.parameters[0], r.body, r.rights, to,
                    [&c, rights = r.rights, renew](const auto& topic, const auto& key) {
                      c.access.check_lease(rights, topic, key, renew);

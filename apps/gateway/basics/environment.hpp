@@ -75,13 +75,9 @@ struct peer_message {
 struct peer_gateway {
   std::string name;
   std::string node;
-  bool up = true;       ///< false while its node is down
-  bool repeats = true;  ///< it sends the response to a long poll again after a lost link
-  bool confirms = true; ///< it acknowledges events and serves leases for other gateways
+  bool up = true;                      ///< false while its node is down
   rollcall::incarnation incarnation{}; ///< of its node; it grows when the node restarts
   bool open = true;                    ///< false while it starts, and may reject clients
-  bool answers_shows = true;           ///< it says which presences it shows
-  bool takes_bans = true;              ///< false up to release 0.16.0
   bool has_bans = false;               ///< a starting gateway waits for them
 };
 
@@ -98,8 +94,6 @@ public:
   /// Returns the gateway that a long-poll token names, if it is up.
   virtual std::optional<peer_gateway> find(const std::string& name) const = 0;
   virtual void send(const std::string& gateway, peer_message) = 0;
-  /// Sends an event once to all gateways that do not acknowledge events.
-  virtual void send_unconfirmed(const std::string& topic, const std::string& tail) = 0;
   /// Makes `peer_gateway::open` true for this gateway.
   virtual void announce_open() = 0;
   /// Sets `peer_gateway::has_bans` for this gateway.

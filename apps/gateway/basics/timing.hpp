@@ -116,8 +116,8 @@ static_assert(moved_lease_memory + lease_round < search_timeout,
 
 /// The other gateways are asked at this interval whether they show a successor.
 inline constexpr millis successor_round{100};
-/// Nodes without a gateway, and gateways up to release 0.13.0, cannot be asked. They get this
-/// time, which is longer than a one-way trip between continents.
+/// Nodes without a gateway cannot be asked. They get this time, which is longer than a one-way trip
+/// between continents.
 inline constexpr millis min_successor_wait{250};
 /// An unanswered question is repeated this late, so that questions do not pile up in a slow link.
 inline constexpr millis successor_repeat{1000};

@@ -42,10 +42,6 @@ bool http_access::checks_topics(const grant& x) const {
   return asks_joins(x) || !banned_topics(x).empty();
 }
 
-bool http_access::checks_leases(const grant& x) const {
-  return checks_topics(x) || (!x.subject && !context_.bans.empty() && !is_backend(x));
-}
-
 std::set<std::string> http_access::banned_topics(const grant& x) const {
   if (!x.subject || context_.bans.empty() || is_backend(x)) return {};
   return context_.bans.topics_of(*x.subject, context_.env.wall_time());
@@ -56,8 +52,6 @@ bool http_access::is_banned(const grant& x, std::string_view topic) const {
 }
 
 bool http_access::is_banned(const topic_check& x, std::string_view topic) const {
-  // This also holds for a renewal: a ban cannot end a lease from an older gateway, which does not
-  // tell whether the backend has made it.
   if (x.rights.subject || x.key.empty()) return is_banned(x.rights, topic);
   return context_.is_banned(topic, x.key) && !is_backend(x.rights);
 }

@@ -49,8 +49,6 @@ public:
   bool asks_joins(const grant& x) const { return context_.options.joins && !is_backend(x); }
   /// Returns false if `check_topics` would admit that caller to any topic now.
   bool checks_topics(const grant&) const;
-  /// Returns false if `check_lease` would let that caller renew any lease now.
-  bool checks_leases(const grant&) const;
   /// An empty topic asks for a ban from all topics.
   bool is_banned(const grant&, std::string_view topic) const;
   /// An empty topic among them stands for all topics.

@@ -14,13 +14,10 @@ void ban_exchange::submit(const std::string& topic, const std::string& key, mill
   others_.send_ban(record, [this, is_stored, done = std::move(done)](const auto& silent) {
     std::set<std::string> nodes{silent.begin(), silent.end()};
     if (!is_stored) nodes.insert(context_.env.presences().node_name());
-    for (const auto& x : context_.env.peers().all())
-      if (!x.takes_bans && !others_.has_exited(x.name)) nodes.insert(x.node);
     if (!nodes.empty()) ++context_.count.disconnects_unconfirmed;
     for (const auto& node : nodes)
       context_.warn("the gateway of node " + node
-                    + " has not confirmed a change of the bans: check its link, and that its "
-                      "release is later than 0.16.0");
+                    + " has not confirmed a change of the bans: check its link");
     if (done) done({nodes.begin(), nodes.end()});
   });
 }
@@ -68,7 +65,7 @@ void ban_exchange::review() {
   if (context_.bans.revision() == 0) return;
   std::map<std::string, peer> listed;
   for (const auto& x : context_.env.peers().all()) {
-    if (!x.takes_bans || others_.has_exited(x.name)) continue;
+    if (others_.has_exited(x.name)) continue;
     auto& known = listed[x.name] = peers_[x.name];
     if (!x.up || known.acknowledged == context_.bans.revision()) continue;
     schedule_round();

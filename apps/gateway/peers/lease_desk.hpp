@@ -29,7 +29,7 @@ public:
   /// `PUT /api/leases/{name}`, or with `remove` its `DELETE`.
   void change(const std::string& name, bool remove, std::string_view body, const grant&, respond);
   /// Finds a lease that the caller may renew, and passes its topic and key to `found`. Otherwise it
-  /// responds as `change` does. A gateway of release 0.13.0 or earlier renews the lease instead.
+  /// responds as `change` does.
   void locate(const std::string& name, std::string_view body, const grant&, respond,
               std::function<void(const std::string& topic, const std::string& key)> found);
 

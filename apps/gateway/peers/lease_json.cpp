@@ -59,7 +59,7 @@ std::string with_lease_meta(std::string_view body, const meta& data) {
   return std::string{body.substr(0, body.rfind('}'))} + R"(,"meta":)" + data.to_json() + "}";
 }
 
-// Gateways up to release 0.16.0 ignore the second field.
+// The spelling in the first field is ambiguous, so bytes that are not UTF-8 get a second one.
 void append_peer_name(json_writer& out, const std::string& field, std::string_view name) {
   out.member(field, spell_name(name));
   if (!is_valid_utf8(name)) out.member(field + "_bytes", spell_exactly(name));

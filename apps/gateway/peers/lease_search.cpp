@@ -36,7 +36,7 @@ void lease_search::begin(request r, respond to) {
 std::set<std::string> lease_search::possible_holders() const {
   std::set<std::string> names{context_.name};
   for (const auto& other : context_.env.peers().all())
-    if (other.up && other.confirms) names.insert(other.name);
+    if (other.up) names.insert(other.name);
   for (auto& name : others_.introduced()) names.insert(std::move(name));
   return names;
 }

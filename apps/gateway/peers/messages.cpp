@@ -56,8 +56,6 @@ std::optional<removal> read_removal(std::string_view text) {
   return removal{std::string{text}, std::string{key}};
 }
 
-/// A new kind must have the id 0. Releases up to 0.13.0 would take any other id for that of a
-/// forwarded long poll.
 struct encoder {
   const std::string& from;
 

@@ -223,7 +223,7 @@ millis recent_removals::time_until(instant x) const {
 
 void recent_removals::send_to_all(const msg::any& m) {
   for (const auto& x : context_.env.peers().all())
-    if (x.up && x.confirms) msg::send(context_, x.name, m);
+    if (x.up) msg::send(context_, x.name, m);
 }
 
 bool recent_removals::on_message(const msg::any& m) {

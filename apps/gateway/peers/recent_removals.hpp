@@ -3,7 +3,7 @@
 // Such a user has no connection that could be closed, and its client rejoins by itself. That join
 // looks like any other. So while the clients of a gateway are moving, a removal of one of them also
 // applies to new connections. A gateway that stops names its users. If it has not, because it has
-// crashed or is of an earlier release, anyone may be moving.
+// crashed, anyone may be moving.
 //
 // A gateway sends `msg::moving` when it stops. It sends that and `msg::removed` to each gateway
 // that it discovers. An empty topic stands for all topics.

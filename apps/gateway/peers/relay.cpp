@@ -43,24 +43,18 @@ void relay::send_event(relay_entry what, const std::string& topic, const std::st
     ++context_.count.broadcasts_dropped;
     return send_loss(topic);
   }
-  if (has_old_peers_) context_.env.peers().send_unconfirmed(topic, tail);
   publish(what, topic, tail);
 }
 
 void relay::send_disconnect(const std::string& key, confirmation_handlers to) {
-  if (has_old_peers_) context_.env.peers().send_unconfirmed({}, key);
   publish(relay_entry::disconnect, key, {});
   confirm_last(std::move(to));
 }
 
 void relay::send_removal(const std::string& topic, const std::string& key,
                          confirmation_handlers to) {
-  std::vector<std::string> old_nodes;
-  if (has_old_peers_)
-    for (const auto& x : context_.env.peers().all())
-      if (!x.confirms) old_nodes.push_back(x.node);
   publish(relay_entry::removal, topic, key);
-  confirm_last(std::move(to), std::move(old_nodes));
+  confirm_last(std::move(to));
 }
 
 void relay::send_ban(const ban_record& x, confirmation reply) {
@@ -90,10 +84,10 @@ relay::delivery relay::delivery_of(number entry_number, const std::string& gatew
   return entry_number < x.first ? delivery::dropped : delivery::pending;
 }
 
-void relay::confirm_last(confirmation_handlers to, std::vector<std::string> old_nodes) {
+void relay::confirm_last(confirmation_handlers to) {
   const auto deadline = context_.env.now() + timing::confirmation_timeout;
   if (!first_deadline_) first_deadline_ = deadline;
-  waiters_.open(last_, waiter{last_, deadline, std::move(to), std::move(old_nodes)});
+  waiters_.open(last_, waiter{last_, deadline, std::move(to)});
   notify_waiters();
 }
 
@@ -258,7 +252,6 @@ std::vector<std::string> relay::unconfirmed_nodes(const waiter& w) const {
   auto nodes = unmet_nodes();
   for (const auto& [name, x] : peers_)
     if (x.lacks(w.entry)) nodes.push_back(x.node);
-  nodes.insert(nodes.end(), w.old_nodes.begin(), w.old_nodes.end());
   return nodes;
 }
 
@@ -379,13 +372,6 @@ void relay::on_events(const std::string& from, peer& x, const msg::events& m) {
   inbox.acknowledge();
 }
 
-void relay::on_unconfirmed(const std::string& topic, const std::string& tail) {
-  if (topic.empty())
-    local_.remove({}, tail, {});
-  else
-    local_.topics.send_relayed_event(topic, tail);
-}
-
 // -- peers -----------------------------------------------------------------------------
 
 void relay::on_start_progress(start_stage stage, std::vector<std::string> nodes) {
@@ -447,11 +433,8 @@ void relay::on_peers_changed() {
   const auto now = context_.env.now();
   std::map<std::string, peer_gateway> listed;
   std::map<std::string, incarnation> newest; // by node
-  has_old_peers_ = false;
   for (auto& x : context_.env.peers().all()) {
-    has_old_peers_ = has_old_peers_ || !x.confirms;
     newest[x.node] = std::max(newest[x.node], x.incarnation);
-    if (!x.confirms) continue;
     auto& known = peers_[x.name];
     known.node = x.node;
     if (x.incarnation > known.incarnation) {

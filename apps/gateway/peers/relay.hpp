@@ -61,13 +61,11 @@ public:
   void send_loss(const std::string& topic) { publish(relay_entry::lost_event, topic, {}); }
   /// The handlers may be called before this function returns.
   void send_disconnect(const std::string& key, confirmation_handlers);
-  /// Gateways that do not acknowledge cannot remove, so the handlers get their nodes, too.
   void send_removal(const std::string& topic, const std::string& key, confirmation_handlers);
-  /// Gateways that know no bans acknowledge the entry all the same.
   void send_ban(const ban_record&, confirmation);
   /// Passes a lease to the `lease_desk` of one gateway. Returns the number of the entry.
   std::uint64_t send_lease(const std::string& gateway, const std::string& description);
-  /// Publishes an entry that gateways of all releases only acknowledge. Returns its number.
+  /// Publishes an entry that the other gateways only acknowledge. Returns its number.
   std::uint64_t send_probe() { return send_lease({}, {}); }
   /// Returns true if the gateway has left an entry unacknowledged for `timing::backend_patience`.
   bool is_overdue(const std::string& gateway) const;
@@ -97,8 +95,6 @@ public:
 
   /// Returns false if the message is not for the relay.
   bool on_message(const std::string& from, const msg::any&);
-  /// An event, or with an empty topic a disconnect, from a gateway that sends it only once.
-  void on_unconfirmed(const std::string& topic, const std::string& tail);
   /// `nodes`: the peers and seeds that the starting node knows of.
   void on_start_progress(start_stage, std::vector<std::string> nodes);
   void on_peers_changed();
@@ -178,7 +174,6 @@ private:
     number entry = 0;
     instant deadline{};
     confirmation_handlers handlers;
-    std::vector<std::string> old_nodes; ///< Their gateways cannot carry out the entry.
   };
 
   void publish(relay_entry, std::string_view subject, std::string_view text);
@@ -203,7 +198,7 @@ private:
   bool expects_gateways() const { return stage_ < start_stage::linked || !unmet_nodes().empty(); }
   void drop_oldest();
   void trim_log();
-  void confirm_last(confirmation_handlers, std::vector<std::string> old_nodes = {});
+  void confirm_last(confirmation_handlers);
   bool delays_reply(const waiter&) const;
   bool delays_conclusion(const waiter&) const;
   std::vector<std::string> unconfirmed_nodes(const waiter&) const;
@@ -223,7 +218,6 @@ private:
   start_stage stage_ = start_stage::alone;
   std::vector<std::string> start_nodes_; ///< empty after the start
   std::map<std::string, peer> peers_;    ///< by name
-  bool has_old_peers_ = false;           ///< some gateways do not acknowledge
   /// The keys are entries. The same rounds resend the log and expire peers.
   open_requests<number, waiter> waiters_{context_, timing::relay_round, [this] { tick(); }};
   number replied_ = 0;                    ///< The waiters up to this entry have had their reply.

@@ -60,8 +60,7 @@ bool successor_watch::is_only_here(const std::string& topic, const std::string& 
 std::set<std::string> successor_watch::gateways_to_ask() const {
   std::set<std::string> names;
   for (const auto& x : context_.env.peers().all())
-    if (x.answers_shows && x.node != context_.env.presences().node_name()
-        && others_.is_linked(x.name))
+    if (x.node != context_.env.presences().node_name() && others_.is_linked(x.name))
       names.insert(x.name);
   return names;
 }

@@ -4,7 +4,6 @@
 #pragma once
 
 #include "gateway/engine/engine.hpp"
-#include "gateway/rooms/rooms.hpp"
 
 #include <atomic>
 #include <cstddef>
@@ -30,20 +29,11 @@ public:
     return true;
   }
 
-  /// Records the loss of an event that its sender will not repeat.
-  void count_loss() {
-    if (lost_++ != 0) return;
-    put(0, [self = shared_from_this()](engine& e) {
-      e.count.broadcasts_dropped += self->lost_.exchange(0);
-      e.topics->report_gap(e.env.now());
-    });
-  }
-
 private:
   engine& engine_;
   const std::function<void(environment::task)> post_;
   const std::size_t max_bytes_ = engine_.capacity.peer_messages;
-  std::atomic<std::size_t> waiting_{0}, lost_{0};
+  std::atomic<std::size_t> waiting_{0};
 };
 
 } // namespace rollcall::gateway

@@ -18,12 +18,10 @@ namespace {
 constexpr const char* meeting_topic = "gateways";
 constexpr const char* starting_topic = "starting";
 constexpr const char* bans_topic = "bans";
-/// Fields of a gateway's meta; see `peer_gateway`. Gateways of earlier releases lack them.
+/// Release 0.17.0 sends events, bans and questions only to gateways that have these fields in their
+/// metas. Nothing reads them here.
 constexpr const char *repeats_field = "repeats", *confirms_field = "confirms",
                      *shows_field = "shows", *bans_field = "bans";
-/// The sender of an event that is meant only for gateways that do not acknowledge. The others have
-/// it from the relay.
-constexpr const char* unconfirmed_sender = "for-older-gateways";
 
 std::string inbox_topic(const std::string& gateway) { return "polls:" + gateway; }
 
@@ -101,13 +99,6 @@ public:
     compat::set_default_handler(this, [](const caf::message&) {});
     compat::ignore_error_messages(this);
     return {
-        [this](const std::string& from, const std::string& topic, const std::string& tail) {
-          if (from == unconfirmed_sender) return;
-          const auto size = topic.empty() ? 0 : tail.size(); // a disconnect is never dropped
-          if (!inbox_->put(size,
-                           [topic, tail](engine& e) { e.others->on_unconfirmed(topic, tail); }))
-            inbox_->count_loss();
-        },
         [this](const std::string& from, const std::string& what, std::uint64_t id,
                const std::string& token, const std::string& text) {
           // If the inbox is full, the sender repeats the message.
@@ -186,11 +177,8 @@ std::vector<peer_gateway> peer_links::all() const {
   std::vector<peer_gateway> result;
   for (const auto x : gateways_.dirty_list(meeting_topic))
     if (x.key() != name_)
-      result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()), true,
-                        static_cast<bool>(x.meta()[confirms_field]), x.replica().inc,
-                        gateways_.get_by_key(starting_topic, x.key()).empty(),
-                        static_cast<bool>(x.meta()[shows_field]),
-                        static_cast<bool>(x.meta()[bans_field]),
+      result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()),
+                        x.replica().inc, gateways_.get_by_key(starting_topic, x.key()).empty(),
                         !gateways_.get_by_key(bans_topic, x.key()).empty()});
   return result;
 }
@@ -198,8 +186,7 @@ std::vector<peer_gateway> peer_links::all() const {
 std::optional<peer_gateway> peer_links::find(const std::string& name) const {
   const auto all = gateways_.list(inbox_topic(name));
   if (all.empty()) return std::nullopt;
-  const auto x = *all.begin();
-  return peer_gateway{name, x.replica().name, true, static_cast<bool>(x.meta()[repeats_field])};
+  return peer_gateway{name, (*all.begin()).replica().name};
 }
 
 void peer_links::announce_open() {
@@ -216,18 +203,13 @@ void peer_links::announce_bans(bool has_some) {
     compat::anon_send(shard, untrack_msg{receiver_.address(), bans_topic, name_});
 }
 
-void peer_links::dispatch(std::string topic, caf::message content) const {
-  if (const auto shard = gateways_.shard_for(topic))
-    compat::anon_send(shard, dispatch_msg{std::move(topic), std::move(content)});
-}
-
 void peer_links::send(const std::string& gateway, peer_message x) {
-  dispatch(inbox_topic(gateway), caf::make_message(std::move(x.from), std::move(x.what), x.id,
-                                                   std::move(x.token), std::move(x.text)));
-}
-
-void peer_links::send_unconfirmed(const std::string& topic, const std::string& tail) {
-  dispatch(meeting_topic, caf::make_message(std::string{unconfirmed_sender}, topic, tail));
+  auto topic = inbox_topic(gateway);
+  const auto shard = gateways_.shard_for(topic);
+  if (!shard) return;
+  auto content = caf::make_message(std::move(x.from), std::move(x.what), x.id, std::move(x.token),
+                                   std::move(x.text));
+  compat::anon_send(shard, dispatch_msg{std::move(topic), std::move(content)});
 }
 
 } // namespace rollcall::gateway

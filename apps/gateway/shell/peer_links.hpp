@@ -28,7 +28,6 @@ public:
   std::vector<peer_gateway> all() const override;
   std::optional<peer_gateway> find(const std::string& name) const override;
   void send(const std::string& gateway, peer_message) override;
-  void send_unconfirmed(const std::string& topic, const std::string& tail) override;
   void announce_open() override;
   void announce_bans(bool has_some) override;
   std::size_t max_bytes() const noexcept override { return max_bytes_; }
@@ -41,7 +40,6 @@ public:
 
 private:
   peer_links(caf::actor_system&, tracker gateways, std::string name);
-  void dispatch(std::string topic, caf::message content) const;
 
   caf::actor_system& system_;
   const tracker gateways_;

@@ -31,7 +31,7 @@ double first_burst(const client_limits& x) { return 3 * static_cast<double>(x.ma
 std::string status(int code) { return R"({"status":)" + std::to_string(code) + "}"; }
 
 // A token is GATEWAY-SESSION-SECRET, in hexadecimal digits. The last digits of the third part are
-// the cursor: older gateways forward only tokens of this form.
+// the cursor: the other gateways forward only tokens of this form.
 constexpr std::size_t name_digits = 16, secret_digits = 32, cursor_digits = 8;
 constexpr std::size_t session_begin = name_digits + 1,
                       secret_begin = session_begin + name_digits + 1;

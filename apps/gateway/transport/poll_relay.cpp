@@ -99,7 +99,7 @@ bool poll_relay::lost(const question& x, instant now) const {
                   >= (needs_cluster ? timing::poll_patience : timing::link_patience);
   }
   const auto cut = unlinked_.find(there->node);
-  return cut != unlinked_.end() && (!there->repeats || now - cut->second >= timing::link_patience);
+  return cut != unlinked_.end() && now - cut->second >= timing::link_patience;
 }
 
 poll_relay::number poll_relay::poll(const std::string& gateway, const std::string& token,
@@ -190,7 +190,7 @@ void poll_relay::serve(message& x) {
   v.node = std::move(from->node);
   v.token = x.token;
   v.until = now + context_.options.poll_window + 2 * timing::poll_patience;
-  if (x.body && from->repeats) v.until += timing::unconfirmed_post_time;
+  if (x.body) v.until += timing::unconfirmed_post_time;
   asked_.schedule_round();
   const auto to = [this, who](std::optional<std::string> json) { reply(who, std::move(json)); };
   if (!polls_.is_here(x.token)) return to(std::nullopt);

@@ -187,7 +187,6 @@ private:
     return std::nullopt;
   }
   void send(const std::string&, peer_message x) override { sent.push_back(std::move(x)); }
-  void send_unconfirmed(const std::string&, const std::string&) override {}
   void announce_open() override { ++announcements; }
   void announce_bans(bool has_some) override { announces_bans = has_some; }
   std::size_t max_bytes() const noexcept override { return 1 << 20; }

@@ -274,7 +274,7 @@ test("the backend's own lease stays, and a client without a token is banned by i
   const { lease } = await api(a, "POST", `/topics/${topic}/presences`, { key: "ada", ttl: "1h" })
   await ban(a, topic, "ada")
   const device = token({ topics: { "*": ["track"] } }, { secret })
-  assert.equal((await api(a, "PUT", "/leases/" + lease, {}, device)).error, "banned")
+  assert.equal((await api(a, "POST", `/topics/${topic}/presences`, { key: "ada", ttl: "1h" }, device)).error, "banned")
   const other = await api(a, "POST", `/topics/${topic}/presences`, { key: "eve", ttl: "1h" }, device)
   assert.equal((await api(a, "PUT", "/leases/" + other.lease, {}, device)).status, 200)
   assert.equal((await api(a, "PUT", "/leases/" + lease)).status, 200)

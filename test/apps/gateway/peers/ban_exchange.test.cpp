@@ -36,18 +36,6 @@ TEST_CASE("bans: gateways send nothing without bans, and nothing once they agree
   CHECK_FALSE(b.announces_bans);
 }
 
-TEST_CASE("bans: a gateway of an earlier release is unconfirmed, although it acknowledges") {
-  host a{'a'}, old{'b'};
-  a.list_peers({{.name = old.logic->name, .node = "b", .takes_bans = false}});
-  old.meet(a);
-  std::vector<std::string> unconfirmed;
-  a.logic->banning.submit({}, "ada", 1h, [&](const auto& nodes) { unconfirmed = nodes; });
-  exchange_bans(a, old);
-  CHECK(unconfirmed == std::vector<std::string>{"b"});
-  a.advance(5s);
-  CHECK(a.sent.empty());
-}
-
 TEST_CASE("bans: a starting gateway waits for a peer that announces some, but not forever") {
   host a{'a'}, b{'b', {}, {}, start_stage::alone};
   a.logic->banning.submit({}, "ada", 1h);
@@ -278,7 +266,7 @@ TEST_CASE("bans: a token without a subject has no lease under a banned key") {
     if (is_banned_first) b.logic->banning.submit("room", "ada", 1h);
     b.settle();
     a.meet(b);
-    b.list_peers({{.name = a.logic->name, .node = "a", .takes_bans = false}});
+    b.list_peers({{.name = a.logic->name, .node = "a", .up = false}}); // b sends a no bans.
     a.logic->leases->hand_over(true);
     exchange_bans(a, b);
     b.answer_one();
@@ -292,7 +280,7 @@ TEST_CASE("bans: a lease that is handed over keeps its bytes, and ends if its us
   b.logic->banning.submit("\xFF", "m\xFCller", 1h);
   b.settle();
   a.meet(b);
-  b.list_peers({{.name = a.logic->name, .node = "a", .takes_bans = false}});
+  b.list_peers({{.name = a.logic->name, .node = "a", .up = false}}); // b sends a no bans.
   for (const auto* user : {"m\xFCller", "m\xF6ller"}) {
     a.logic->leases->create("\xFF", R"({"ttl":"1h"})", grant_of_banned_test(user),
                             [](const http_reply&) {});

@@ -33,7 +33,7 @@ TEST_CASE_METHOD(deploying_pair, "removals: they hold while clients are moving, 
   CHECK_FALSE(is_kept_out(a, "room"));
   a.advance(recent_removals::notice_time);
   SECTION("the gateway says that it stops") { stop_b(); }
-  SECTION("an earlier release only says bye") { a.logic->on_message({b.logic->name, "bye"}); }
+  SECTION("only its bye arrives") { a.logic->on_message({b.logic->name, "bye"}); }
   SECTION("the gateway crashes") { a.logic->on_link_lost("b"); }
   SECTION("the gateway hangs") { a.list_peers({{b.logic->name, "b", false}}); }
   CHECK_FALSE(is_kept_out(a, "room"));

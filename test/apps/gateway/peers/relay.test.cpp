@@ -114,17 +114,13 @@ TEST_CASE("relay: what a full inbox does not take is sent again") {
 
 TEST_CASE("relay: messages wait for the gateway's thread up to a limit") {
   host a;
-  browser listener{a};
-  listener.join("room");
   const auto inbox = std::make_shared<peer_inbox>(*a.logic);
   int accepted = 0, handled = 0;
   const auto task = [&](engine&) { ++handled; };
   while (inbox->put(load_limits::mib, task)) ++accepted;
   CHECK(accepted == 31);
-  inbox->count_loss();
   a.settle();
   CHECK(handled == accepted);
-  CHECK(listener.count("phx_missed") == 1);
   CHECK(inbox->put(load_limits::mib, task));
 }
 

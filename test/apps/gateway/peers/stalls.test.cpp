@@ -183,9 +183,6 @@ TEST_CASE("stalls: a lease stays in a stop until the other gateways show its suc
     a.show("room", "ada", "b");
   }
   SECTION("the link is lost") { a.logic->on_link_lost("b"); }
-  SECTION("an earlier release cannot say it") {
-    a.list_peers({{.name = b.logic->name, .node = "b", .answers_shows = false}});
-  }
   SECTION("the peer hangs") { a.advance(8s); }
   for (int i = 0; i < 2; ++i) a.advance(100ms);
   CHECK(a.untracks == 1);
