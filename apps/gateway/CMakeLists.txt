@@ -9,7 +9,7 @@ rollcall_sources(pure auth/*.cpp basics/*.cpp channels/*.cpp engine/*.cpp events
                  peers/*.cpp rooms/*.cpp sessions/*.cpp transport/*.cpp)
 add_library(rollcall_gateway_protocol STATIC ${pure})
 target_link_libraries(rollcall_gateway_protocol PUBLIC rollcall_table rollcall_json Boost::headers Boost::json
-                                                PRIVATE OpenSSL::Crypto)
+                                                PRIVATE OpenSSL::Crypto fmt::fmt)
 rollcall_target(rollcall_gateway_protocol)
 
 set(page ${CMAKE_CURRENT_BINARY_DIR}/page_files.cpp)

@@ -4,6 +4,7 @@
 #include "base/safe_text.hpp"
 
 #include <algorithm>
+#include <fmt/format.h>
 #include <new>
 #include <utility>
 
@@ -16,9 +17,8 @@ constexpr std::size_t node_digits = 4;
 } // namespace
 
 std::string make_gateway_name(std::string_view node, std::string random_digits) {
-  auto bits = stable_hash(node, 0);
-  for (std::size_t i = 0; i < node_digits; ++i, bits >>= 4U)
-    random_digits.at(i) = "0123456789abcdef"[bits & 15U];
+  const auto hash = fmt::format("{:016x}", stable_hash(node, 0));
+  std::copy_n(hash.rbegin(), node_digits, random_digits.begin());
   return random_digits;
 }
 

@@ -1,15 +1,10 @@
 #include "gateway/basics/url.hpp"
 
+#include <charconv>
+
 namespace rollcall::gateway {
 
 namespace {
-
-int hex(char c) noexcept {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 template <class F>
 bool split(std::string_view text, char separator, F each) {
@@ -32,8 +27,11 @@ std::optional<std::string> unescape(std::string_view text, bool plus_is_space) {
     } else if (text[i] != '%') {
       out += text[i];
     } else {
-      if (i + 2 >= text.size() || hex(text[i + 1]) < 0 || hex(text[i + 2]) < 0) return std::nullopt;
-      out += static_cast<char>(hex(text[i + 1]) * 16 + hex(text[i + 2]));
+      if (i + 2 >= text.size()) return std::nullopt;
+      unsigned char byte = 0;
+      const auto* digits = text.data() + i + 1;
+      if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return std::nullopt;
+      out += static_cast<char>(byte);
       i += 2;
     }
   }

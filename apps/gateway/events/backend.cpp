@@ -1,6 +1,5 @@
 #include "gateway/events/backend.hpp"
 
-#include "base/user_file.hpp"
 #include "gateway/channels/frame.hpp"
 #include "json/read.hpp"
 
@@ -19,7 +18,7 @@ std::variant<backend_event, problem> read_event(const gateway_options& options,
                    "the event name must have 1 to 128 bytes, and must not start with the reserved "
                    "prefixes phx_ or presence_"};
   std::string space;
-  payload = without_half_pairs(without_mark(payload), space);
+  payload = without_half_pairs(payload, space);
   const auto read = read_json(payload, max_frame_depth);
   if (const auto* why = std::get_if<std::string>(&read))
     return problem{errc::bad_frame, "the payload is not JSON: " + *why};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <fmt/format.h>
 #include <utility>
 
 namespace rollcall::gateway::msg {
@@ -90,9 +91,7 @@ struct encoder {
     peer_message out{from, "moving", 0, std::to_string(x.time_left.count()), x.gateway};
     if (!x.users) return out;
     out.text += ' ';
-    for (const auto hash : *x.users)
-      for (auto digit = moving::bytes_per_user; digit-- != 0;)
-        out.text += "0123456789abcdef"[(hash >> (4 * digit)) & 15];
+    for (const auto hash : *x.users) out.text += fmt::format("{:0{}x}", hash, moving::bytes_per_user);
     return out;
   }
   peer_message operator()(const removed& x) const {

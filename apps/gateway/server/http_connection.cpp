@@ -25,6 +25,7 @@
 #include <algorithm>
 #include <cctype>
 #include <ctime>
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <optional>
 #include <poll.h>
@@ -83,15 +84,7 @@ constexpr std::chrono::seconds keep_alive_time{620};
 
 /// Returns the value of the header Date, which does not depend on the locale.
 std::string http_date() {
-  const auto now = std::time(nullptr);
-  std::tm x{};
-  ::gmtime_r(&now, &x);
-  constexpr std::string_view days = "SunMonTueWedThuFriSat";
-  constexpr std::string_view months = "JanFebMarAprMayJunJulAugSepOctNovDec";
-  return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT",
-                     days.substr(3 * static_cast<std::size_t>(x.tm_wday), 3), x.tm_mday,
-                     months.substr(3 * static_cast<std::size_t>(x.tm_mon), 3), 1900 + x.tm_year,
-                     x.tm_hour, x.tm_min, x.tm_sec);
+  return fmt::format("{:%a, %d %b %Y %H:%M:%S} GMT", fmt::gmtime(std::time(nullptr)));
 }
 
 } // namespace

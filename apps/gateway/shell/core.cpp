@@ -11,6 +11,7 @@
 #include "cluster/runtime/user_code.hpp"
 
 #include <chrono>
+#include <fmt/format.h>
 #include <random>
 #include <utility>
 
@@ -19,13 +20,10 @@ namespace rollcall::gateway {
 namespace {
 
 std::string random_digits(std::size_t digits) {
-  constexpr char hex[] = "0123456789abcdef";
   static thread_local std::random_device source; // getrandom(2) on Linux
   std::string out;
-  while (out.size() < digits) {
-    auto bits = source();
-    for (int i = 0; i < 8 && out.size() < digits; ++i, bits >>= 4) out += hex[bits & 15];
-  }
+  while (out.size() < digits) out += fmt::format("{:08x}", source());
+  out.resize(digits);
   return out;
 }
 

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <fmt/format.h>
 #include <openssl/crypto.h>
 #include <utility>
 
@@ -48,9 +49,7 @@ poll_queue::cursor cursor_of(std::string_view token) {
 }
 
 std::string with_cursor(std::string token, poll_queue::cursor x) {
-  for (std::size_t i = 1; i <= cursor_digits; ++i, x >>= 4)
-    token[token.size() - i] = "0123456789abcdef"[x & 15];
-  return token;
+  return token.replace(token.size() - cursor_digits, cursor_digits, fmt::format("{:08x}", x));
 }
 
 std::string no_messages(const std::string& token) {
