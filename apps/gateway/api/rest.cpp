@@ -246,15 +246,15 @@ private:
 /// Rejects the caller if she has been banned from all topics while the response was computed.
 respond unless_banned(core& c, const grant& rights, const respond& to) {
   return [&c, rights, to](http_reply x) {
-    to(c.access.is_banned(rights, {}) ? ban_list::rejection() : std::move(x));
+    to(c.access.ban_rejection(rights, {}).value_or(std::move(x)));
   };
 }
 
 /// Starts again if a ban from a topic overtakes the list.
 void list_admitted(core& c, const topic_search::query& x, const respond& to) {
   const respond checked = [&c, x, to, known = c.access.banned_topics(x.rights)](http_reply reply) {
+    if (const auto why = c.access.ban_rejection(x.rights, {})) return to(*why);
     const auto banned = c.access.banned_topics(x.rights);
-    if (banned.contains("")) return to(ban_list::rejection());
     std::ranges::includes(known, banned) ? to(std::move(reply)) : list_admitted(c, x, to);
   };
   if (c.access.checks_topics(x.rights))

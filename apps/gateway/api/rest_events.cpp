@@ -49,8 +49,7 @@ void publish(core& c, const grant& rights, publication x, const respond& to) {
   if (x.events.size() > pending_events::max_per_topic && c.access.asks_events(rights))
     return to(error_reply(413, "too_large", "a batch must have at most 64 messages"));
   batch_sender sender;
-  if (rights.subject && !is_backend(rights))
-    sender = {*rights.subject, [to] { to(ban_list::rejection()); }};
+  if (rights.subject && !is_backend(rights)) sender = {*rights.subject, to};
   const auto decided = [&queue, to, sender, reply = std::move(x.reply)](
                            std::vector<backend_event> passed, std::optional<http_reply> error) {
     if (passed.empty()) return to(std::move(error).value_or(reply));

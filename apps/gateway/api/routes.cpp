@@ -167,10 +167,10 @@ std::optional<http_reply> check_route(const route& x, const api_request& r) {
 void admit_route(core& c, const route& x, const api_request& r,
                  const std::function<void(const api_request&)>& serve, const respond& reject) {
   const auto* topic_in_path = path_parameter(x, r, "{topic}");
-  if (c.access.is_banned(r.rights,
-                         topic_in_path != nullptr ? *topic_in_path : std::string_view{})) {
+  if (const auto why = c.access.ban_rejection(
+          r.rights, topic_in_path != nullptr ? *topic_in_path : std::string_view{})) {
     ++c.count.refused_unauthorized;
-    return reject(ban_list::rejection());
+    return reject(*why);
   }
   const bool enters = x.action == access_to::read || x.action == access_to::track
                       || x.action == access_to::broadcast;

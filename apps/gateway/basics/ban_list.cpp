@@ -16,9 +16,11 @@ bool ban_list::has_record(std::string_view topic, std::string_view key) const {
   return find(topic, key) != nullptr;
 }
 
-bool ban_list::keeps_out(std::string_view topic, std::string_view key, millis now) const {
-  const auto applies = [now](const ban_record* x) { return x != nullptr && now < x->until; };
-  return applies(find(topic, key)) || applies(find({}, key));
+std::optional<millis> ban_list::end_of(std::string_view topic, std::string_view key,
+                                       millis now) const {
+  const auto until = [](const ban_record* x) { return x == nullptr ? millis{0} : x->until; };
+  const auto end = std::max(until(find(topic, key)), until(find({}, key)));
+  return now < end ? std::optional{end} : std::nullopt;
 }
 
 std::set<std::string> ban_list::topics_of(std::string_view key, millis now) const {

@@ -7,11 +7,12 @@
 // Pure. Complexity: logarithmic in the number of records, unless a function says otherwise.
 #pragma once
 
-#include "gateway/basics/http_reply.hpp"
+#include "json/writer.hpp"
 #include "rollcall/options.hpp"
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -36,7 +37,12 @@ public:
   static constexpr millis min_ttl{100}, max_ttl = std::chrono::hours{24};
   /// What a banned client is told.
   static constexpr std::string_view reason = "banned", message = "the backend has banned this user";
-  static http_reply rejection() { return error_reply(403, reason, message); }
+  /// Returns that as a JSON object. HTTP calls the first field "error".
+  static std::string notice(millis until, std::string_view first_field = "reason") {
+    json_writer out;
+    out.open('{').member(first_field, reason).member("message", message);
+    return out.member("expires", until.count()).close('}').take();
+  }
 
   using name = std::pair<std::string, std::string>; ///< key and topic
   enum class merge_result : std::uint8_t { changed, ignored, no_room };
@@ -55,7 +61,8 @@ public:
   bool empty() const noexcept { return records_.empty(); }
   bool is_full() const noexcept { return bytes_ >= max_bytes_; }
   bool has_record(std::string_view topic, std::string_view key) const;
-  bool keeps_out(std::string_view topic, std::string_view key, millis now) const;
+  /// Returns when the bans end that keep this key out of the topic; nothing if none does.
+  std::optional<millis> end_of(std::string_view topic, std::string_view key, millis now) const;
   /// Returns the topics from which that key is banned.
   std::set<std::string> topics_of(std::string_view key, millis now) const;
   /// Returns the next bans that are in force, in the order of their names. Complexity: linear.

@@ -41,6 +41,23 @@ instant context::real_now() const {
   return running + env.frozen_time();
 }
 
+std::optional<millis> context::last_ban_end(std::string_view topic,
+                                            const std::vector<std::string>& keys) const {
+  std::optional<millis> end;
+  for (const auto& key : keys) end = std::max(end, ban_end(topic, key));
+  return end;
+}
+
+std::optional<http_reply> context::ban_rejection(std::string_view topic,
+                                                 std::string_view key) const {
+  const auto end = ban_end(topic, key);
+  if (!end) return std::nullopt;
+  const auto left = std::max(*end - env.wall_time(), millis{1});
+  return http_reply{.status = 403,
+                    .body = ban_list::notice(*end, "error"),
+                    .retry_after = std::chrono::ceil<std::chrono::seconds>(left)};
+}
+
 void context::run_timers() {
   real_timers.run(real_now());
   timers.run(env.now());

@@ -8,6 +8,7 @@
 #include "gateway/basics/ban_list.hpp"
 #include "gateway/basics/counters.hpp"
 #include "gateway/basics/environment.hpp"
+#include "gateway/basics/http_reply.hpp"
 #include "gateway/basics/load_limits.hpp"
 #include "gateway/basics/timers.hpp"
 #include "rollcall/gateway_options.hpp"
@@ -16,6 +17,7 @@
 #include <exception>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -38,12 +40,20 @@ struct context {
   /// Returns the running time of an event whose age another gateway has measured.
   instant time_of(millis age) const { return env.clock().running_time_at(real_now() - age); }
   /// Every transport asks this before it admits a user. An empty topic asks for a ban from all.
+  std::optional<millis> ban_end(std::string_view topic, std::string_view key) const {
+    return bans.empty() ? std::nullopt : bans.end_of(topic, key, env.wall_time());
+  }
+  /// Returns the latest end for any of these keys.
+  std::optional<millis> last_ban_end(std::string_view topic,
+                                     const std::vector<std::string>& keys) const;
   bool is_banned(std::string_view topic, std::string_view key) const {
-    return !bans.empty() && bans.keeps_out(topic, key, env.wall_time());
+    return ban_end(topic, key).has_value();
   }
   bool is_any_banned(std::string_view topic, const std::vector<std::string>& keys) const {
-    return std::ranges::any_of(keys, [&](const auto& key) { return is_banned(topic, key); });
+    return last_ban_end(topic, keys).has_value();
   }
+  /// Returns the response to an HTTP request of that key, if a ban keeps it out.
+  std::optional<http_reply> ban_rejection(std::string_view topic, std::string_view key) const;
   /// Runs the timers that are due. Call `request_wake_up` afterwards, even if one has thrown.
   void run_timers();
   void request_wake_up();

@@ -5,6 +5,7 @@
 
 #include "json/writer.hpp"
 
+#include <chrono>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -17,6 +18,8 @@ struct http_reply {
   std::string type = "application/json";
   std::string allow{};   ///< for 405: the allowed methods
   std::string preload{}; ///< the header Link
+  /// The header Retry-After. If it is 0, status 429 and 503 get one second.
+  std::chrono::seconds retry_after{0};
 };
 using respond = std::function<void(http_reply)>;
 

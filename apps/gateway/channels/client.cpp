@@ -42,10 +42,9 @@ void stop_retries(actions& out, const std::string& topic, std::string_view paylo
     out.push_back(send_text{encode_push("null", "null", topic, event, payload)});
 }
 
-/// Returns what a client is told if this departure is a ban.
-std::optional<std::string> ban_notice(std::string_view why) {
-  if (why != departure::banned) return std::nullopt;
-  return reason(ban_list::reason, ban_list::message);
+void tell_realtime_client(actions& out, const std::string& topic, std::string_view refusal) {
+  out.push_back(
+      send_text{encode_push("null", "null", topic, "system", closing_notice(topic, refusal))});
 }
 
 } // namespace
@@ -164,13 +163,14 @@ void client::join(frame& f, instant now, actions& out) {
   channel_address address{next_id_++, f.topic, f.join_ref};
   const auto [at, is_new] =
       channels_.try_emplace(std::move(f.topic), shared_, std::move(address), f.ref, *origin, since);
+  if (fresh.realtime) at->second.set_dialect(channel_dialect::realtime);
   // This check also ends the presence on her former gateway, so a ban must not skip it.
   const auto& check_removal = shared_.setup.is_removed;
   const bool is_removed =
       check_removal && check_removal(at->first, rights().subject.value_or(fresh.key));
-  if (is_banned(at->first, fresh.key)) {
+  if (const auto end = ban_end(at->first, fresh.key)) {
     out.push_back(refused{refused::what::unauthorized});
-    return close_for_good(at, departure::banned, out);
+    return close_for_good(at, departure::banned, out, ban_list::notice(*end));
   }
   if (is_removed || earlier == rejoin::removed) return close_for_good(at, departure::removed, out);
   if (!shared_.setup.asks_joins) return admit(at, fresh, now, out);
@@ -394,8 +394,8 @@ std::string client::take_grant(grant given, bool may_switch, actions& out) {
   for (auto next = channels_.begin(); next != channels_.end();) {
     const auto at = next++;
     auto& x = at->second;
-    if (is_banned(at->first, x.key())) {
-      close_for_good(at, departure::banned, out);
+    if (const auto end = ban_end(at->first, x.key())) {
+      close_for_good(at, departure::banned, out, ban_list::notice(*end));
     } else if (!signs_out && !x.has_permissions()) {
       close_for_good(at, departure::lost_permission, out);
     } else if (other_user || (may_switch && !x.can_keep_key())) {
@@ -438,12 +438,22 @@ bool client::uses(const client_channel& x, std::string_view key) const {
   return shared_.who.has_key(key) || x.key() == key;
 }
 
-bool client::is_banned(const std::string& topic, const std::string& channel_key) const {
-  const auto applies = [&](const std::string& key) {
-    return !key.empty() && shared_.setup.is_banned && shared_.setup.is_banned(topic, key);
+std::optional<millis> client::ban_end(const std::string& topic,
+                                      const std::string& channel_key) const {
+  const auto end_of = [&](const std::string& key) {
+    return key.empty() || !shared_.setup.ban_end ? std::nullopt : shared_.setup.ban_end(topic, key);
   };
   const auto& own_key = rights().subject ? *rights().subject : shared_.who.guest_key();
-  return applies(own_key) || (channel_key != own_key && applies(channel_key));
+  const auto own = end_of(own_key);
+  return channel_key == own_key ? own : std::max(own, end_of(channel_key));
+}
+
+millis client::end_of_general_bans() const {
+  std::optional<millis> end;
+  for (const auto& [topic, x] : channels_) end = std::max(end, ban_end({}, x.key()));
+  for (const auto& x : rejoins_.all())
+    end = std::max({end, ban_end({}, x.key), ban_end({}, x.key_in_grace)});
+  return end.value_or(millis{0});
 }
 
 std::vector<std::string> client::keys_in(const std::string& topic) const {
@@ -505,14 +515,15 @@ actions client::fail_channel(const std::string& topic, std::string_view code,
 }
 
 void client::close_for_good(channel_map::iterator which, const char* why, actions& out,
-                            const std::optional<std::string>& of_handler) {
+                            const std::optional<std::string>& refusal) {
   const auto& [topic, x] = *which;
-  const auto refusal = of_handler ? of_handler : ban_notice(why);
-  const auto* message =
-      std::string_view{why} == departure::lost_permission ? why : "the backend has removed this user";
+  const bool lacks_permission = std::string_view{why} == departure::lost_permission;
+  const auto told = refusal.value_or(
+      reason("unauthorized", lacks_permission ? why : "the backend has removed this user"));
+  if (x.dialect() == channel_dialect::realtime && (refusal || lacks_permission))
+    tell_realtime_client(out, topic, told);
   // Without a reply, the join times out, and phoenix.js repeats it in spite of `phx_close`.
-  if (x.state() == phase::joining)
-    x.reject_join(refusal.value_or(reason("unauthorized", message)), out);
+  if (x.state() == phase::joining) x.reject_join(told, out);
   auto last = x.address().farewell("phx_close", refusal.value_or("{}"));
   end_grace(topic, why, out);
   rejoins_.settle(topic);
@@ -526,7 +537,10 @@ actions client::close_channel(const std::string& topic, std::string_view key, in
   const auto found = channels_.find(topic);
   if (found == channels_.end() || found->second.joined_at() > before || !uses(found->second, key))
     return out;
-  close_for_good(found, why, out);
+  std::optional<std::string> refusal;
+  if (std::string_view{why} == departure::banned)
+    refusal = ban_list::notice(ban_end(topic, found->second.key()).value_or(millis{0}));
+  close_for_good(found, why, out, refusal);
   return out;
 }
 
@@ -542,10 +556,23 @@ bool client::close_rejoin(const std::string& topic, std::string_view key, instan
 
 actions client::close_channels(const char* why) {
   actions out;
-  while (!channels_.empty()) close_for_good(channels_.begin(), why, out);
+  const bool is_ban = std::string_view{why} == departure::banned;
+  const auto general_end = is_ban ? end_of_general_bans() : millis{0};
+  const auto refusal_in = [&](const std::string& topic,
+                              const std::string& key) -> std::optional<std::string> {
+    if (!is_ban) return std::nullopt;
+    return ban_list::notice(std::max(general_end, ban_end(topic, key).value_or(millis{0})));
+  };
+  while (!channels_.empty()) {
+    const auto first = channels_.begin();
+    close_for_good(first, why, out, refusal_in(first->first, first->second.key()));
+  }
   for (const auto& x : rejoins_.all()) {
-    if (x.state != expected_rejoins::phase::settled)
-      stop_retries(out, x.topic, ban_notice(why).value_or("{}"));
+    if (x.state != expected_rejoins::phase::settled) {
+      const auto refusal = refusal_in(x.topic, x.key);
+      if (refusal && x.topic.starts_with("realtime:")) tell_realtime_client(out, x.topic, *refusal);
+      stop_retries(out, x.topic, refusal.value_or("{}"));
+    }
     rejoins_.settle(x.topic);
   }
   return out;

@@ -134,11 +134,13 @@ private:
   void fail(channel_map::iterator, std::string_view code, std::string_view message,
             const char* why, actions&, bool has_grace = false);
   /// Ends the channel, so that the client does not rejoin. The last action sends `phx_close`.
-  /// `of_handler` is the handler's reason as JSON text, if there is one.
+  /// `refusal` is the reason of a ban or of a handler, as JSON text.
   void close_for_good(channel_map::iterator, const char* why, actions&,
-                      const std::optional<std::string>& of_handler = {});
+                      const std::optional<std::string>& refusal = {});
   bool uses(const client_channel&, std::string_view key) const;
-  bool is_banned(const std::string& topic, const std::string& channel_key) const;
+  std::optional<millis> ban_end(const std::string& topic, const std::string& channel_key) const;
+  /// Returns when no key of the client is banned from all topics any more.
+  millis end_of_general_bans() const;
   void release_early(channel_map::iterator, instant now, actions&);
   /// Ends the channel without a message to the client.
   void drop(channel_map::iterator, actions&, const char* why = departure::left,

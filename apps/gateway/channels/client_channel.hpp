@@ -32,6 +32,7 @@ public:
   instant joined_at() const noexcept { return joined_at_; }
   phase state() const noexcept { return state_; }
   channel_dialect dialect() const noexcept { return dialect_; }
+  void set_dialect(channel_dialect x) noexcept { dialect_ = x; }
   channel_admission& admission() noexcept { return admission_; }
   channel_presence& presence() noexcept { return presence_; }
   const channel_presence& presence() const noexcept { return presence_; }

@@ -6,6 +6,7 @@
 #include "gateway/load/event_gate.hpp"
 
 #include <functional>
+#include <optional>
 #include <string>
 
 namespace rollcall::gateway {
@@ -27,8 +28,9 @@ struct client_setup {
   /// Returns true if a join must be closed for good. Empty: none is.
   std::function<bool(const std::string& topic, const std::string& key)> is_removed{};
   bool lacks_token = false; ///< the client may join nothing until it has shown a valid token
-  /// It is asked for each key of the client at each join, and at each new token. Empty: none is.
-  std::function<bool(const std::string& topic, const std::string& key)> is_banned{};
+  /// Returns when the bans of a key end. It is asked for each key of the client at each join, and
+  /// at each new token. Empty: nobody is banned.
+  std::function<std::optional<millis>(const std::string& topic, const std::string& key)> ban_end{};
 };
 
 } // namespace rollcall::gateway

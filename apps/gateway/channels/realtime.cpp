@@ -100,6 +100,10 @@ std::string no_replication(std::string_view topic) {
       .take();
 }
 
+std::string closing_notice(std::string_view topic, std::string_view refusal) {
+  return system_error(topic, "system").take().append(",").append(refusal.substr(1));
+}
+
 std::string missed_events_tail(std::string_view topic, std::optional<std::uint64_t> count,
                                bool realtime) {
   auto out = realtime ? system_error(topic, "broadcast") : json_writer{};

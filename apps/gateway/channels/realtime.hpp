@@ -58,6 +58,10 @@ std::string no_tables(std::string_view topic);
 /// Returns the event `system` for a join with `replication_ready`.
 std::string no_replication(std::string_view topic);
 
+/// Returns the event `system` with the fields of a refusal, which is a JSON object. realtime-js
+/// shows its page no payload of `phx_close`.
+std::string closing_notice(std::string_view topic, std::string_view refusal);
+
 /// Returns the notice that a client has missed events, as by `encode_tail`: the event `system` for
 /// realtime-js, and `phx_missed` for other clients. `count` is empty if the number is unknown.
 std::string missed_events_tail(std::string_view topic, std::optional<std::uint64_t> count,

@@ -133,9 +133,11 @@ void engine::enforce_ban(const std::string& topic, const std::string& key) {
   leases->ban(topic, key);
 }
 
-bool engine::apply_bans(follow_request& x) const {
-  return !x.subject || x.backend
-         || x.topics.set_banned(bans.topics_of(*x.subject, env.wall_time()));
+std::optional<millis> engine::apply_bans(follow_request& x) const {
+  const auto now = env.wall_time();
+  if (!x.subject || x.backend || x.topics.set_banned(bans.topics_of(*x.subject, now)))
+    return std::nullopt;
+  return bans.end_of(x.topics.is_prefix ? "" : x.topics.text, *x.subject, now);
 }
 
 void engine::apply_bans_to_streams() {

@@ -62,8 +62,8 @@ struct engine : context {
   /// Excludes from a new stream the topics for which a recent removal holds. Returns false if
   /// nothing is left.
   bool apply_removals(follow_request&) const;
-  /// The same for bans.
-  bool apply_bans(follow_request&) const;
+  /// The same for bans. If nothing is left, it returns when they end.
+  std::optional<millis> apply_bans(follow_request&) const;
 
   /// Asks all clients to reconnect, and hands the HTTP leases to another gateway. `draining`: the
   /// tracker keeps the presences visible until another node takes them over. Idempotent.

@@ -3,7 +3,6 @@
 #include "gateway/basics/scope_exit.hpp"
 #include "gateway/basics/timing.hpp"
 
-#include <algorithm>
 #include <span>
 #include <utility>
 
@@ -52,23 +51,24 @@ void backend_queue::resume() {
 
 void backend_queue::flush() { advance(true); }
 
-bool backend_queue::is_banned(const batch& x) const {
-  if (x.sender.key.empty() || context_.bans.empty()) return false;
+std::optional<http_reply> backend_queue::ban_rejection(const batch& x) const {
+  if (x.sender.key.empty() || context_.bans.empty()) return std::nullopt;
   // A batch begins only if all of it may be sent.
   const auto next =
       std::span{x.events}.subspan(x.published, x.published == 0 ? x.events.size() : 1);
-  return std::ranges::any_of(
-      next, [&](const backend_event& one) { return context_.is_banned(one.topic, x.sender.key); });
+  for (const auto& one : next)
+    if (auto why = context_.ban_rejection(one.topic, x.sender.key)) return why;
+  return std::nullopt;
 }
 
-void backend_queue::drop_first_batch() {
+void backend_queue::drop_first_batch(const http_reply& why) {
   const auto x = std::move(batches_.front());
   batches_.pop_front();
   const auto rest = std::span{x.events}.subspan(x.published);
   for (const auto& one : rest) bytes_ -= memory_of(one);
   if (context_.options.events) // The application may have stored them.
     for (const auto& one : rest) events_.report_loss(one.topic);
-  x.sender.on_banned();
+  x.sender.on_banned(why);
 }
 
 bool backend_queue::advance(bool all) {
@@ -83,8 +83,8 @@ bool backend_queue::advance(bool all) {
       if (done) done();
       continue;
     }
-    if (is_banned(first)) {
-      drop_first_batch();
+    if (const auto why = ban_rejection(first)) {
+      drop_first_batch(*why);
       continue;
     }
     const auto& next = first.events[first.published];

@@ -22,7 +22,7 @@ namespace rollcall::gateway {
 /// The user who has posted a batch. The backend has no key here.
 struct batch_sender {
   std::string key{};
-  std::function<void()> on_banned{}; ///< replaces `done` if a ban has overtaken the batch
+  respond on_banned{}; ///< replaces `done` if a ban has overtaken the batch
 };
 
 class backend_queue {
@@ -61,8 +61,8 @@ private:
   /// Publishes as much as is allowed, or with `all` everything. Returns true if the rest waits for
   /// this gateway's own clients.
   bool advance(bool all);
-  bool is_banned(const batch&) const;
-  void drop_first_batch();
+  std::optional<http_reply> ban_rejection(const batch&) const;
+  void drop_first_batch(const http_reply& why);
 
   context& context_;
   load_control& load_;

@@ -47,13 +47,15 @@ std::set<std::string> http_access::banned_topics(const grant& x) const {
   return context_.bans.topics_of(*x.subject, context_.env.wall_time());
 }
 
-bool http_access::is_banned(const grant& x, std::string_view topic) const {
-  return x.subject && context_.is_banned(topic, *x.subject) && !is_backend(x);
+std::optional<http_reply> http_access::ban_rejection(const grant& x, std::string_view topic) const {
+  if (!x.subject || context_.bans.empty() || is_backend(x)) return std::nullopt;
+  return context_.ban_rejection(topic, *x.subject);
 }
 
-bool http_access::is_banned(const topic_check& x, std::string_view topic) const {
-  if (x.rights.subject || x.key.empty()) return is_banned(x.rights, topic);
-  return context_.is_banned(topic, x.key) && !is_backend(x.rights);
+std::optional<http_reply> http_access::ban_rejection(const topic_check& x,
+                                                     std::string_view topic) const {
+  if (x.rights.subject || x.key.empty()) return ban_rejection(x.rights, topic);
+  return is_backend(x.rights) ? std::nullopt : context_.ban_rejection(topic, x.key);
 }
 
 void http_access::ask(application::handler which, const grant& rights, request what,
@@ -101,7 +103,7 @@ void http_access::begin(topic_check check) {
 
 void http_access::conclude(topic_check& x) const {
   for (const auto& topic : x.topics)
-    if (is_banned(x, topic)) x.result.refused.insert_or_assign(topic, ban_list::rejection());
+    if (const auto why = ban_rejection(x, topic)) x.result.refused.insert_or_assign(topic, *why);
   x.done(x.result);
 }
 
@@ -136,8 +138,8 @@ void http_access::advance(const std::shared_ptr<topic_check>& x) {
   const bool is_renewal = x->is_for_lease && !x->key.empty() && x->rights.subject == x->key;
   while (x->asked < x->topics.size() && x->open < max_open_per_request && !x->result.failure) {
     const auto& topic = x->topics[x->asked++];
-    if (is_banned(*x, topic)) {
-      x->result.refused.emplace(topic, ban_list::rejection());
+    if (const auto why = ban_rejection(*x, topic)) {
+      x->result.refused.emplace(topic, *why);
       continue;
     }
     ask(application::handler::joins, x->rights, {topic, {}, {}, x->key, {}}, is_renewal,
@@ -172,9 +174,8 @@ void http_access::check_events(const grant& rights, std::vector<posted_event> ev
 }
 
 void http_access::advance(const std::shared_ptr<event_check>& x) {
-  if (std::ranges::any_of(x->events,
-                          [&](const auto& one) { return is_banned(x->rights, one.encoded.topic); }))
-    return reject(*x, ban_list::rejection());
+  for (const auto& one : x->events)
+    if (const auto why = ban_rejection(x->rights, one.encoded.topic)) return reject(*x, *why);
   if (x->next == x->events.size()) return x->done(std::move(x->passed), std::nullopt);
   auto& event = x->events[x->next++];
   const auto entry = batches_.insert(batches_.end(), x);

@@ -49,8 +49,8 @@ public:
   bool asks_joins(const grant& x) const { return context_.options.joins && !is_backend(x); }
   /// Returns false if `check_topics` would admit that caller to any topic now.
   bool checks_topics(const grant&) const;
-  /// An empty topic asks for a ban from all topics.
-  bool is_banned(const grant&, std::string_view topic) const;
+  /// Returns the response if the caller is banned. An empty topic asks for a ban from all topics.
+  std::optional<http_reply> ban_rejection(const grant&, std::string_view topic) const;
   /// An empty topic among them stands for all topics.
   std::set<std::string> banned_topics(const grant&) const;
   bool asks_events(const grant& x) const { return context_.options.events && !is_backend(x); }
@@ -76,7 +76,7 @@ private:
   struct topic_check;
   struct event_check;
 
-  bool is_banned(const topic_check&, std::string_view topic) const;
+  std::optional<http_reply> ban_rejection(const topic_check&, std::string_view topic) const;
   void begin(topic_check);
   /// Refuses the banned topics, which may have become so while the application decided.
   void conclude(topic_check&) const;

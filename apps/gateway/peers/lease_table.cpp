@@ -119,7 +119,7 @@ void lease_table::create(const std::string& topic, std::string_view body, const 
   const auto key = x.key ? *x.key : rights.subject ? *rights.subject : context_.env.random_hex(16);
   if (auto denied = missing_permission(rights, {access_to::track, topic, key})) return to(*denied);
   const bool of_backend = is_backend(rights);
-  if (!of_backend && context_.is_banned(topic, key)) return to(ban_list::rejection());
+  if (const auto why = context_.ban_rejection(topic, key); why && !of_backend) return to(*why);
   if (!x.ttl) return to(error_reply(400, "bad_ttl", R"(ttl is missing: give one, such as "10s")"));
   if (context_.stopping)
     return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
@@ -140,11 +140,10 @@ void lease_table::create(const std::string& topic, std::string_view body, const 
        warning = x.warning](const lease& which, const tracker_answer& a) {
         const bool cancelled = of_user && creations_.extract(pending).mapped().cancelled;
         if (!a.error.empty()) return to(tracker_error(a));
-        if (const bool is_banned = !of_backend && context_.is_banned(topic, key);
-            is_banned || cancelled) {
+        if (const auto ban = of_backend ? std::nullopt : context_.ban_rejection(topic, key);
+            ban || cancelled) {
           untrack(which);
-          if (is_banned) return to(ban_list::rejection());
-          return to(error_reply(403, "unauthorized", recent_removals::denial));
+          return to(ban.value_or(error_reply(403, "unauthorized", recent_removals::denial)));
         }
         if (context_.stopping) { // too late to hand it over
           untrack(which);

@@ -546,7 +546,9 @@ private:
     auto read = read_follow_request(target, rights, client_address());
     if (auto* refusal = std::get_if<http_reply>(&read)) return reply(std::move(*refusal));
     auto& wanted = std::get<follow_request>(read);
-    if (!core_.apply_bans(wanted)) return reply(ban_list::rejection());
+    if (const auto why = core_.access.ban_rejection(rights, wanted.topics.is_prefix ? "" : wanted.topics.text))
+      return reply(*why);
+    core_.apply_bans(wanted);
     if (!wanted.topics.resume(view(request_["Last-Event-ID"])) || !core_.apply_removals(wanted))
       return reply(error_reply(403, "unauthorized", recent_removals::denial));
     if (auto refusal = core_.streams->check_room(wanted)) return reply(*std::move(refusal));
@@ -616,7 +618,10 @@ private:
     r->set("Content-Security-Policy", is_page ? page_policy : "default-src 'none'");
     if (!x.allow.empty()) r->set(http::field::allow, x.allow);
     if (x.status == 401) r->set(http::field::www_authenticate, "Bearer");
-    if (x.status == 429 || x.status == 503) r->set(http::field::retry_after, "1");
+    if (x.retry_after.count() != 0 || x.status == 429 || x.status == 503) {
+      r->set(http::field::retry_after, std::to_string(std::max(x.retry_after, std::chrono::seconds{1}).count()));
+      r->set(http::field::access_control_expose_headers, "Retry-After");
+    }
     if (x.status == 426) r->set(http::field::sec_websocket_version, "13");
     if (!x.preload.empty()) r->set(http::field::link, x.preload);
     if (request_.method() == http::verb::head) {

@@ -24,11 +24,13 @@ TEST_CASE("ban list: a ban holds in its topic, or in all, until it expires") {
   ban_list x{roomy};
   set_ban(x, "room", "ada", 10s, 1h);
   set_ban(x, {}, "bob", 10s, 1h);
-  CHECK(x.keeps_out("room", "ada", 1h + 9999ms));
-  CHECK_FALSE(x.keeps_out("room", "ada", 1h + 10s));
-  CHECK_FALSE(x.keeps_out("hall", "ada", 1h));
-  CHECK_FALSE(x.keeps_out({}, "ada", 1h));
-  CHECK(x.keeps_out("hall", "bob", 1h));
+  CHECK(x.end_of("room", "ada", 1h + 9999ms));
+  CHECK_FALSE(x.end_of("room", "ada", 1h + 10s));
+  CHECK_FALSE(x.end_of("hall", "ada", 1h));
+  CHECK_FALSE(x.end_of({}, "ada", 1h));
+  CHECK(x.end_of("hall", "bob", 1h));
+  set_ban(x, "hall", "bob", 5s, 1h);
+  CHECK(x.end_of("hall", "bob", 1h) == 1h + 10s);
   x.sweep(1h + 10s);
   CHECK(x.empty());
 }
@@ -58,7 +60,7 @@ TEST_CASE("ban list: a lift beats a ban from a clock that is ahead, and one that
   for (auto* x : {&behind, &cut_off}) {
     x->sweep(25h);
     x->merge(ban, 25h);
-    CHECK_FALSE(x->keeps_out("room", "ada", 25h));
+    CHECK_FALSE(x->end_of("room", "ada", 25h));
   }
 }
 
@@ -96,8 +98,8 @@ TEST_CASE("ban list: bytes and their spelling are the same name") {
   ban_list x{roomy};
   const std::string spelled = "m\xEF\xBF\xBD" + std::string{"fcller"};
   set_ban(x, "\xFF", spelled, 1h, 1h);
-  CHECK(x.keeps_out("\xFF", "m\xFCller", 1h));
-  CHECK_FALSE(x.keeps_out("\xFF", "m\xF6ller", 1h));
+  CHECK(x.end_of("\xFF", "m\xFCller", 1h));
+  CHECK_FALSE(x.end_of("\xFF", "m\xF6ller", 1h));
   CHECK(x.topics_of("m\xFCller", 1h).contains("\xFF"));
 }
 

@@ -5,11 +5,12 @@ import { once } from "node:events"
 import { connect as dial, createServer } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 import { RealtimeClient } from "@supabase/realtime-js"
+import { createClient } from "@supabase/supabase-js"
 import { EventSource } from "eventsource"
 import { Socket } from "phoenix"
 import { application } from "./application.mjs"
 import { LongPoll, Program, WebSocket, freePort, metric, raw, token, until } from "./harness.mjs"
-import { file } from "./identity.mjs"
+import { file, manualBlocks } from "./identity.mjs"
 import { exitAfterTests, way } from "./network.mjs"
 
 exitAfterTests()
@@ -258,7 +259,7 @@ test("a stream of a prefix lacks a topic for as long as the ban lasts", async t 
   source.addEventListener("reset", () => { loading = [] })
   source.addEventListener("present", ({ data }) => loading.push(JSON.parse(data).topic.at(-1)))
   source.addEventListener("synced", () => { shown = loading.sort().join("") })
-  source.addEventListener("end", ({ data }) => { ended = JSON.parse(data).error })
+  source.addEventListener("end", ({ data }) => { ended = JSON.parse(data) })
   await until(() => shown === "23", "the first state")
   await ban(a, "realtime:2", "ada")
   await until(() => shown === "3", "the second ban")
@@ -266,7 +267,40 @@ test("a stream of a prefix lacks a topic for as long as the ban lasts", async t 
   await until(() => shown === "13", "the lift")
   await ban(a, "", "ada")
   await until(() => source.readyState === EventSource.CLOSED, "the end")
-  assert.equal(ended, "banned")
+  assert.deepEqual([ended.error, ended.expires], ["banned", (await api(a, "GET", "/bans")).bans[0].expires])
+})
+
+test("each refusal by HTTP says when the ban ends", async t => {
+  const a = await start(t), topic = "realtime:room", headers = { authorization: "Bearer " + userToken("ada") }
+  await ban(a, topic, "ada", "2h")
+  const { expires } = (await api(a, "GET", "/bans")).bans[0]
+  for (const [path, body] of [["topics/" + topic], ["changes?topic=" + topic], [`topics/${topic}/presences`, { ttl: "1h" }], [`topics/${topic}/events`, { event: "x" }]]) {
+    const before = Date.now(), response = await fetch(`${a.url}/api/${path}`, { method: body ? "POST" : "GET", body: JSON.stringify(body), headers })
+    const seconds = Number(response.headers.get("retry-after"))
+    assert.deepEqual([response.status, (await response.json()).expires], [403, expires], path)
+    assert.ok(seconds * 1000 >= expires - Date.now() && seconds * 1000 < expires - before + 1000, path)
+  }
+})
+
+test("with the manual's recipe, a page returns when its ban ends", async t => {
+  const a = await start(t), code = manualBlocks("Return after a ban", "web/backends.md")[0]
+  const { stayWithPhoenix, stayWithSupabase } = new Function(code + "return { stayWithPhoenix, stayWithSupabase }")()
+  await Promise.all(everyClient.flatMap(kind => [true, false].map(async fromAll => {
+    const user = `${kind}-${fromAll}`.replace(" ", "-"), topic = "realtime:" + user, channels = []
+    if (kind === "supabase-js") {
+      const client = createClient(a.url, "public", { accessToken: async () => userToken(user), realtime: { transport: WebSocket } })
+      t.after(() => { client.realtime.disconnect() })
+      await client.realtime.setAuth()
+      stayWithSupabase(client, user, x => channels.push(x))
+    } else {
+      stayWithPhoenix(page(t, kind, a, () => userToken(user)).socket, topic, x => channels.push(x))
+    }
+    await until(() => isListed(a, topic, user), user + " has joined")
+    await ban(a, fromAll ? "" : topic, user, "2s")
+    await until(() => channels[0].state === "closed", user + " is out")
+    await ban(a, fromAll ? "" : topic, user, "5s") // Her first retry is refused.
+    await until(async () => channels.length > 1 && channels.at(-1).state === "joined" && await isListed(a, topic, user), user + " is back")
+  })))
 })
 
 test("the backend's own lease stays, and a client without a token is banned by its key", async t => {

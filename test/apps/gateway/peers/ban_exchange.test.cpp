@@ -123,6 +123,44 @@ TEST_CASE("bans: the token of a banned user closes a channel that was joined wit
   CHECK(ada.count(R"("room","phx_close",{"reason":"banned")") == 1);
 }
 
+TEST_CASE("bans: realtime-js gets a system error first, with the end of the last ban") {
+  host a;
+  browser ada{a, {}, grant_of_banned_test("ada")};
+  const auto join = [&ada] { ada.push("realtime:r", "phx_join", R"({"config":{}})"); };
+  const bool is_open = GENERATE(false, true);
+  if (is_open) join();
+  a.advance(1s);
+  ada.frames.clear();
+  a.logic->banning.submit(is_open ? GENERATE("", "realtime:r") : "realtime:r", "ada", 1h);
+  if (!is_open) join();
+  CHECK(ada.frames.at(0)
+        == R"([null,null,"realtime:r","system",{"status":"error","extension":"system",)"
+           R"("channel":"r","reason":"banned","message":"the backend has banned this user",)"
+           R"("expires":3600000}])");
+  CHECK(ada.count(R"("expires":3600000)") == (is_open ? 2 : 3));
+}
+
+TEST_CASE("bans: realtime-js also gets a system error if its renewal is refused") {
+  gateway_options o;
+  o.joins = [](const request&, const answer& to) {
+    to.is_renewal() ? to.refuse("demoted") : to.ok();
+  };
+  host a{'a', {}, o};
+  client_setup how{.asks_joins = true};
+  how.check = [](const std::string& token) {
+    auto x = grant_of_banned_test("ada");
+    x.claims = {{"role", token}};
+    return x;
+  };
+  browser ada{a, how, grant_of_banned_test("ada")};
+  ada.push("realtime:r", "phx_join", R"({"config":{}})");
+  a.advance(1s);
+  ada.push("realtime:r", "access_token", R"({"access_token":"none"})");
+  a.advance(1s);
+  CHECK(ada.count(R"("extension":"system","channel":"r","reason":"demoted")") == 1);
+  CHECK(ada.frames.back().find("phx_close") != std::string::npos);
+}
+
 TEST_CASE("bans: one overtakes a request that waits for the application or for the tracker") {
   std::vector<answer> asked;
   gateway_options o;
@@ -139,7 +177,7 @@ TEST_CASE("bans: one overtakes a request that waits for the application or for t
   std::exchange(asked, {}).at(0).ok();
   a.answer_one();
   a.settle();
-  CHECK(responses == std::vector<std::string>(2, ban_list::rejection().body));
+  CHECK(responses == std::vector<std::string>(2, ban_list::notice(1h, "error")));
 }
 
 struct application_with_bans {
@@ -171,7 +209,7 @@ TEST_CASE_METHOD(application_with_bans, "bans: one ends a batch that waits for t
   asked.at(0).pass();
   a.advance(1s);
   CHECK(asked.size() == 1);
-  CHECK(response == ban_list::rejection().body);
+  CHECK(response == ban_list::notice(1h, "error"));
   CHECK(bob.count(R"("missed":1)") == 1);
 }
 
@@ -198,7 +236,7 @@ TEST_CASE("bans: one drops a user's batch that waits for room") {
   for (const std::string user : {"ada", "eve"})
     a.logic->user_events->publish({news("room", 1)[0], news("hall", 1)[0]},
                                   [&, user] { results.push_back(user + " sent"); },
-                                  {user, [&, user] { results.push_back(user + " banned"); }});
+                                  {user, [&, user](const http_reply&) { results.push_back(user + " banned"); }});
   REQUIRE(results.empty());
   a.logic->banning.submit("hall", "ada", 1h);
   a.recover(backlog);
@@ -221,7 +259,7 @@ TEST_CASE("bans: one overtakes a page of the list that waits for profiles") {
   std::exchange(fetches, {}).at(0)({});
   a.settle();
   CHECK(ada.count("bob") == 0);
-  CHECK(ada.count(R"("status":"error")") == 1);
+  CHECK(ada.count(R"("status":"error","response":)" + ban_list::notice(1h)) == 1);
 }
 
 TEST_CASE("bans: a removal ends her drained presence although she is banned, too") {
