@@ -51,10 +51,10 @@ public:
   void on_confirmed(std::size_t number, const gateway_host& by) {
     all_[number].known_since.try_emplace(&by, stage_.now());
   }
-  /// `to` must have all that `from` knew at that time.
-  void pass_on(const gateway_host& from, const gateway_host& to, instant as_of) {
+  /// From `since` on, `to` must have all that `from` knew before `as_of`.
+  void pass_on(const gateway_host& from, const gateway_host& to, instant as_of, instant since) {
     for (auto& x : all_)
-      if (x.is_known_to(from, as_of)) x.known_since.try_emplace(&to, stage_.now());
+      if (x.is_known_to(from, as_of)) x.known_since.try_emplace(&to, since);
   }
 
   /// Returns the last request for exactly that topic and key, or null.

@@ -28,7 +28,7 @@ settings cluster_for_bans(std::uint64_t seed) {
 class ban_scenario {
 public:
   ban_scenario(std::uint64_t seed, const run_options& how)
-      : stage_(seed, cluster_for_bans(seed), {.bug = how.bug, .story = how.story}) {
+      : stage_(seed, cluster_for_bans(seed), {.bug = how.bug, .story = how.story, .tokens = true}) {
     auto& r = stage_.chance;
     stage_.calm = stage_.orderly = false;
     stage_.kernel_buffer = 2000;
@@ -154,7 +154,7 @@ private:
         const host_pair way{from.get(), to.get()};
         const auto since = linked_since_.try_emplace(way, stage_.now()).first->second;
         still_linked[way] = since;
-        if (since <= as_of) judge_.pass_on(*from, *to, as_of);
+        if (since <= as_of) judge_.pass_on(*from, *to, as_of, stage_.now());
       }
     linked_since_ = std::move(still_linked);
     for (const auto& x : users_) x.check_closed();
@@ -162,18 +162,22 @@ private:
       if (x && !x->stopping()) check_presences(*x);
   }
 
-  /// A gateway that becomes ready in time has the bans of each peer that it has been able to reach.
-  void watch_start(const std::shared_ptr<gateway_host>& x, instant began) {
-    if (!x->running() || stage_.now() >= began + ban_judge::max_start_wait) return;
-    if (!x->ready()) return stage_.after(10ms, [=, this] { watch_start(x, began); });
+  /// A gateway that admits a user in time has the bans of each peer that it is able to reach.
+  void expect_bans_of_peers(const gateway_host& x) {
+    const auto began = started_at_.at(&x);
+    if (stage_.now() >= began + ban_judge::max_start_wait) return;
     const auto announced = began - 2s; // Its peers have heard by then that it has bans.
     for (const auto& from : stage_.hosts)
-      if (from && from != x && !from->stopping() && last_cut_ < announced
-          && x->has_seen(*from, instant::max()))
-        judge_.pass_on(*from, *x, announced);
-    stage_.after(1ms, [this, x] {
-      for (auto& who : users_) who.create_lease(x, room_names[0]);
-    });
+      if (from && from.get() != &x && !from->stopping() && last_cut_ < announced
+          && x.has_seen(*from, instant::max()))
+        judge_.pass_on(*from, x, announced, stage_.now() - 1ms);
+  }
+
+  /// The users try a starting gateway again and again.
+  void watch_start(const std::shared_ptr<gateway_host>& x) {
+    if (!x->running() || stage_.now() >= started_at_.at(x.get()) + ban_judge::max_start_wait) return;
+    for (auto& who : users_) who.create_lease(x, room_names[0]);
+    if (!x->ready()) stage_.after(100ms, [this, x] { watch_start(x); });
   }
 
   /// Checks the presences that this gateway has tracked, as its pages get them.
@@ -202,7 +206,8 @@ private:
     slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options_, capacity_));
     slot->start(0ms);
     started_at_[slot.get()] = stage_.now();
-    watch_start(slot, stage_.now());
+    slot->on_user = [this, &x = *slot] { expect_bans_of_peers(x); };
+    watch_start(slot);
     for (const auto& other : stage_.hosts)
       if (other && !stage_.cuts.contains({other->node(), n}))
         other->logic().on_link_restored(world::name_of(n));

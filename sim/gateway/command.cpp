@@ -18,6 +18,7 @@ constexpr std::string_view gateway_usage =
     "  --from SEED     first seed (default: 1)\n"
     "  --seed SEED     replay one seed, and print what happens\n"
     "  --bans          simulate bans instead\n"
+    "  --tokens        let users wait for the bans of a starting gateway\n"
     "  --canary NAME   run with a seeded bug\n"
     "  --canaries      check that the seeds catch every seeded bug\n"
     "  --record        print the frames and lists of the clients as JSON Lines\n";
@@ -73,6 +74,8 @@ int run_command(int argc, char** argv) {
       a.canaries = true;
     } else if (name == "--bans") {
       a.how.bans = true;
+    } else if (name == "--tokens") {
+      a.how.tokens = true;
     } else if (name == "--record") {
       a.how.recording = &std::cout;
     } else if (++i == argc || !read_gateway_option(name, argv[i], a)) {
@@ -91,8 +94,8 @@ int run_command(int argc, char** argv) {
   search_seeds(a.seeds, prints ? 1 : default_threads, run_one, [&](auto i, const auto& what) {
     if (what.empty()) return;
     ++failed;
-    std::cout << "rollcall_sim gateway" << (a.how.bans ? " --bans" : "") << " --seed " << a.from + i
-              << " fails: " << what << std::endl;
+    std::cout << "rollcall_sim gateway" << (a.how.bans ? " --bans" : "")
+              << (a.how.tokens ? " --tokens" : "") << " --seed " << a.from + i << " fails: " << what << std::endl;
   });
   if (a.how.recording == nullptr)
     std::cout << a.seeds - failed << " passed, " << failed << " failed\n";

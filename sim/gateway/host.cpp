@@ -37,13 +37,15 @@ std::string without_bans(std::string_view entries) {
 
 } // namespace
 
-gateway_host::gateway_host(stage& s, int node, const gateway::gateway_options& options,
+gateway_host::gateway_host(stage& s, int node, gateway::gateway_options options,
                            const gateway::load_limits& capacity)
     : stage_(s),
       node_(node),
       node_name_(world::name_of(node)),
       name_(gateway::make_gateway_name(node_name_, random_hex(16))) {
   gateway::environment& outside = *this;
+  if (stage_.options.tokens && stage_.options.bug != canary::early_users)
+    options.jwt_secret_file = "secret"; // Nothing reads it.
   engine_ = std::make_unique<gateway::engine>(options, outside, name_, now(), capacity);
   sockets_.emplace(stage_, outside, engine_->load, [this](instant when, task f) {
     stage_.nodes.at(when, in_gateway(std::move(f)));
@@ -125,6 +127,8 @@ void gateway_host::enter(request_kind what, std::function<void(bool)> done) {
   engine_->gate.enter(request, [this, what, done = std::move(done)](bool admitted) {
     if (admitted && what == request_kind::session && stage_.now() < keys_at_)
       stage_.fail("G14: " + node_name_ + " has admitted a client without its keys");
+    if (admitted && on_user && (what == request_kind::session || what == request_kind::checked))
+      on_user();
     if (admitted && !has_tracker())
       stage_.fail("G18: " + node_name_ + " serves a request without a tracker");
     if (!admitted && what == request_kind::session && running_ && !stopping_ && has_keys_

@@ -29,7 +29,7 @@ class gateway_host final : public std::enable_shared_from_this<gateway_host>,
 public:
   using task = std::function<void()>;
 
-  gateway_host(stage&, int node, const gateway::gateway_options&, const gateway::load_limits&);
+  gateway_host(stage&, int node, gateway::gateway_options, const gateway::load_limits&);
   ~gateway_host() override;
 
   /// Starts the node and the gateway. Its key server is down for `without_keys`.
@@ -93,6 +93,8 @@ public:
   /// Returns true if this gateway has seen the other one up at that time or later.
   bool has_seen(const gateway_host& other, instant since) const;
   std::vector<gateway::peer_gateway> all() const override;
+
+  task on_user; ///< It is called before the gate admits a user.
 
 private:
   struct feed {

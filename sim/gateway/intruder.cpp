@@ -82,10 +82,11 @@ void intruder::push(const std::string& topic, const std::string& event,
 // This is what the route does.
 void intruder::create_lease(const std::shared_ptr<gateway_host>& at, const std::string& topic) {
   if (!at || !signed_in_) return;
-  const auto respond = [this, &home = *at, topic,
+  const auto admitted_at = std::make_shared<instant>();
+  const auto respond = [this, &home = *at, topic, admitted_at,
                         sent = stage_.now()](const gateway::http_reply& x) {
     stage_.say(key_, "< " + std::to_string(x.status) + " " + x.body);
-    if (x.status == 201 && judge_.must_keep_out(home, topic, key_, sent))
+    if (x.status == 201 && judge_.must_keep_out(home, topic, key_, *admitted_at))
       fail(home, "gets a lease in " + topic);
     if (x.body.starts_with(R"({"error":"banned")")) check_rejection(home, topic, sent);
   };
@@ -97,9 +98,13 @@ void intruder::create_lease(const std::shared_ptr<gateway_host>& at, const std::
     rejection ? respond(*rejection)
               : logic.leases->create(topic, R"({"ttl":"1h"})", rights, respond);
   };
-  at->execute([=] {
-    at->enter(request_kind::write, [=, &logic = at->logic()](bool admitted) {
+  at->execute([=, this] {
+    const auto check = [=, &logic = at->logic(), &s = stage_](bool admitted) {
+      *admitted_at = s.now();
       if (admitted) logic.access.check_topics(rights, {topic}, {}, create);
+    };
+    at->enter(request_kind::write, [check, &host = *at](bool admitted) {
+      if (admitted) host.enter(request_kind::checked, check);
     });
   });
 }

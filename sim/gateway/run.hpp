@@ -78,6 +78,7 @@ enum class canary : std::uint8_t {
   unrepaired_bans,    ///< a ban travels only through the relay
   unawaited_bans,     ///< a starting gateway does not wait for the bans of its peers
   false_confirmation, ///< a gateway confirms a ban before it has it
+  early_users,        ///< a starting gateway admits users before it has the bans
 };
 
 struct canary_name {
@@ -109,6 +110,7 @@ inline constexpr canary_name all_canaries[] = {
     {canary::unrepaired_bans, "unrepaired_bans"},
     {canary::unawaited_bans, "unawaited_bans"},
     {canary::false_confirmation, "false_confirmation"},
+    {canary::early_users, "early_users"},
 };
 
 struct run_options {
@@ -117,7 +119,8 @@ struct run_options {
   /// Gets, as JSON Lines, the frames of the clients that model phoenix.js and realtime-js, and
   /// their lists after each frame.
   std::ostream* recording = nullptr;
-  bool bans = false; ///< plays the run of bans.hpp instead
+  bool bans = false;   ///< plays the run of bans.hpp instead
+  bool tokens = false; ///< the gateways have tokens, so at their start users wait for the bans
 };
 
 /// Returns the violated invariant and what happened; empty if the run has passed.

@@ -153,6 +153,11 @@ route_match find_route(std::string_view method, std::vector<std::string> path) {
   return result;
 }
 
+bool depends_on_bans(const route& x, const grant& rights) {
+  if (is_backend(rights)) return x.handler == list_bans;
+  return x.action == access_to::track || (rights.subject && x.action != access_to::use_lease);
+}
+
 std::optional<http_reply> check_route(const route& x, const api_request& r) {
   const auto* key = path_parameter(x, r, "{key}");
   // A guest's body is not even parsed.

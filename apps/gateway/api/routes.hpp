@@ -43,6 +43,10 @@ constexpr gated_request::kind gate_kind_of(const route& x) noexcept {
   return x.method == "GET" ? gated_request::kind::read : gated_request::kind::write;
 }
 
+/// Returns true if a starting gateway needs the bans to serve that caller. A renewal must not wait,
+/// or its lease could expire. The gateway that has the lease ends it at a ban.
+bool depends_on_bans(const route&, const grant&);
+
 /// Asks the authorizer for the route's action. Returns the response if it is denied.
 std::optional<http_reply> check_route(const route&, const api_request&);
 /// Asks the bans and `joins` for the topics that the request names. Then it calls `serve` or

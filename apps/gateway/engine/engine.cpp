@@ -59,14 +59,19 @@ void engine::on_start_progress(start_stage stage, bool has_keys, std::vector<std
   // The tracker's own notification may still be on its way.
   if (stage >= start_stage::synced && !caught_up) others->on_peers_changed();
   others->on_start_progress(stage, std::move(nodes));
-  // For the gate, bans that are on their way count like presences that are.
-  if (stage >= start_stage::linked && !caught_up && banning.awaits_peers())
-    stage = start_stage::linked;
-  if (stage == start_stage::complete && !std::exchange(caught_up, true)) {
+  const bool awaits_bans = stage >= start_stage::linked && !caught_up && banning.awaits_peers();
+  if (stage == start_stage::complete && !awaits_bans && !std::exchange(caught_up, true)) {
     topics->flush_all();
     leases->retry_all();
   }
-  gate.on_progress(stage, has_keys);
+  // Users cannot wait for the last stage, because it may wait for them to take over a drain.
+  const bool has_bans =
+      (stage >= start_stage::synced && !awaits_bans) || banning.has_bans_of_ready_peer();
+  gate.on_progress(stage,
+                   caught_up  ? ban_stage::complete
+                   : has_bans ? ban_stage::sufficient
+                              : ban_stage::missing,
+                   has_keys);
   if (gate.is_cut_off()) sessions->close_all("the gateway cannot reach its peers");
 }
 

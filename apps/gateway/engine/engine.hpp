@@ -83,7 +83,7 @@ struct engine : context {
 
   // The driver passes requests to these parts. Each part uses only parts that are declared above
   // it.
-  request_gate gate{*this};
+  request_gate gate{*this, verifies_tokens(options) || options.authorize != nullptr};
   recent_removals removals;
   slow_clients slow;
   load_control load;

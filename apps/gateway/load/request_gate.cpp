@@ -7,11 +7,12 @@
 
 namespace rollcall::gateway {
 
-void request_gate::on_progress(start_stage stage, bool has_keys) {
-  if (is_open() || (stage == stage_ && has_keys == has_keys_)) return;
+void request_gate::on_progress(start_stage stage, ban_stage bans, bool has_keys) {
+  if (is_open() || (stage == stage_ && bans <= bans_ && has_keys == has_keys_)) return;
   if (stage_ == start_stage::sole_seed) seeks_peers_since_ = context_.env.now();
   if (stage_ < start_stage::linked) linked_at_ = context_.env.now();
   stage_ = stage;
+  bans_ = std::max(bans_, bans);
   has_keys_ = has_keys;
   if (is_open()) context_.env.peers().announce_open();
   review();
@@ -19,7 +20,7 @@ void request_gate::on_progress(start_stage stage, bool has_keys) {
 
 void request_gate::enter(gated_request request, std::function<void(bool)> done) {
   if (!is_open()) look_for_open_peer();
-  settle({request, context_.env.now(), std::move(done)});
+  settle({request, context_.env.now() - request.waited, std::move(done)});
 }
 
 void request_gate::review() {
@@ -36,14 +37,16 @@ void request_gate::look_for_open_peer() {
 request_gate::verdict request_gate::decide(const waiter& x) const {
   using kind = gated_request::kind;
   using key_need = gated_request::key_need;
-  const auto [what, proxied, keys] = x.request;
+  const auto [what, proxied, keys, waited] = x.request;
   const bool has_alternative =
       proxied && (has_open_peer_ || stage_ == start_stage::misconfigured || is_cut_off());
   if (!context_.env.presences().is_running()) return verdict::reject;
   // The next fetch is seconds away, so waiting would not help.
   if (!has_keys_ && (keys == key_need::certain || (keys == key_need::possible && has_alternative)))
     return verdict::reject;
-  if (stage_ == start_stage::complete) return verdict::admit;
+  const bool awaits_bans = (what == kind::session || what == kind::checked) && lacks_bans();
+  if (!awaits_bans && (stage_ == start_stage::complete || what == kind::checked))
+    return verdict::admit;
 
   const auto now = context_.env.now();
   const auto after = [now](instant deadline, verdict then) {
@@ -55,9 +58,10 @@ request_gate::verdict request_gate::decide(const waiter& x) const {
   if (what == kind::write && (stage_ == start_stage::synced || is_stalled)) return verdict::admit;
   if (context_.stopping || (what == kind::session && is_cut_off())) return verdict::reject;
   // nginx repeats no POST elsewhere.
-  if (has_alternative && what != kind::write)
+  if (has_alternative && (what == kind::read || what == kind::session))
     return after(x.since + timing::short_start_wait, verdict::reject);
-  if (what == kind::session) return after(context_.started + timing::start_stall, verdict::admit);
+  if (what == kind::session && !awaits_bans)
+    return after(context_.started + timing::start_stall, verdict::admit);
   return after(x.since + timing::long_start_wait, verdict::reject);
 }
 

@@ -6,6 +6,9 @@
 // A gateway that cannot reach its peers keeps no sessions, and one without a tracker serves
 // nothing.
 //
+// A gateway with tokens admits no user before it has the bans. So a session waits for them, and a
+// request passes the gate a second time, once its token has shown that it is not the backend's.
+//
 // Missing keys matter only for a client that shows its token after it has connected. The
 // authenticator decides on all other tokens.
 //
@@ -30,11 +33,18 @@ enum class start_stage : std::uint8_t {
   complete, ///< nothing is missing, or there are no peers
 };
 
+enum class ban_stage : std::uint8_t {
+  missing,
+  sufficient, ///< it has the bans of the gateways that it knows, or waits for them no longer
+  complete,   ///< the same holds after the start, so it is ready
+};
+
 struct gated_request {
   enum class kind : std::uint8_t {
     read,    ///< a query or a stream
     session, ///< a WebSocket, or the first request of a long poll
     write,   ///< it returns no list, and only has to reach the other gateways
+    checked, ///< a request that has passed before, and that a ban could still stop
   };
   /// Whether a token that the client shows later needs the keys of the provider.
   enum class key_need : std::uint8_t { none, possible, certain };
@@ -42,22 +52,28 @@ struct gated_request {
   kind what = kind::read;
   bool proxied = false; ///< a proxy has forwarded it, and can try another gateway
   key_need keys = key_need::none;
+  millis waited{0}; ///< before it came here
 };
 
 class request_gate {
 public:
-  explicit request_gate(context& c) : context_(c), timer_(c.timers) {}
+  /// Without tokens nobody waits for the bans, because a banned user could take another key.
+  request_gate(context& c, bool has_tokens)
+      : context_(c), has_tokens_(has_tokens), timer_(c.timers) {}
 
   bool is_open() const noexcept {
-    return stage_ == start_stage::complete && has_keys_ && context_.env.presences().is_running();
+    return bans_ == ban_stage::complete && has_keys_ && context_.env.presences().is_running();
   }
+  /// Returns true while users must wait for the bans.
+  bool lacks_bans() const noexcept { return has_tokens_ && bans_ == ban_stage::missing; }
   /// Returns true if no presences are arriving after `timing::long_start_wait`. Any other gateway
   /// is then better.
   bool is_cut_off() const {
     return stage_ <= start_stage::alone
            && context_.env.now() >= seeks_peers_since_ + timing::long_start_wait;
   }
-  void on_progress(start_stage, bool has_keys);
+  /// `ban_stage::complete` requires `start_stage::complete`.
+  void on_progress(start_stage, ban_stage, bool has_keys);
 
   /// Calls `done` once, possibly before it returns. Each waiting request has its own connection, so
   /// `max_connections` limits their number.
@@ -78,7 +94,9 @@ private:
   void look_for_open_peer();
 
   context& context_;
+  const bool has_tokens_;
   start_stage stage_ = start_stage::alone;
+  ban_stage bans_ = ban_stage::missing;
   bool has_keys_ = false;
   bool has_open_peer_ = false;
   instant linked_at_{}; ///< when presences began to arrive

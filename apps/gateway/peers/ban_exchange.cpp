@@ -111,12 +111,23 @@ void ban_exchange::on_changes(const std::string& from, const msg::ban_changes& m
   msg::send(context_, from, msg::ban_ack{m.revision});
 }
 
+bool ban_exchange::owes_bans(const peer_gateway& x) const {
+  return x.up && x.has_bans && !complete_.contains(x.name) && !others_.has_exited(x.name);
+}
+
+bool ban_exchange::has_bans_of_ready_peer() const {
+  const auto all = context_.env.peers().all();
+  const auto is_ready = [this](const peer_gateway& x) {
+    return x.up && x.open && !others_.has_exited(x.name);
+  };
+  return std::ranges::any_of(all, is_ready)
+         && std::ranges::none_of(all, [this](const auto& x) { return owes_bans(x); });
+}
+
 bool ban_exchange::awaits_peers() {
   if (has_given_up_) return false;
   const auto all = context_.env.peers().all();
-  const auto missing = std::ranges::find_if(all, [this](const peer_gateway& x) {
-    return x.up && x.has_bans && !complete_.contains(x.name) && !others_.has_exited(x.name);
-  });
+  const auto missing = std::ranges::find_if(all, [this](const auto& x) { return owes_bans(x); });
   if (missing == all.end()) return false;
   const auto now = context_.env.now();
   if (!waits_since_) waits_since_ = last_progress_ = now;

@@ -41,6 +41,9 @@ public:
 
   /// Returns true while a starting gateway must wait for the bans of a peer.
   bool awaits_peers();
+  /// Returns true if some peer is ready, and no known one has bans that have yet to arrive. A ready
+  /// peer has those of the others, so a node that hangs need not delay the users.
+  bool has_bans_of_ready_peer() const;
   /// Returns true while a linked peer may lack some of the list.
   bool has_unacknowledged() const;
   /// Returns false if the list is full, and this ban would be a new one. Thread-safety: any thread.
@@ -52,6 +55,7 @@ private:
     instant resend_at{};
   };
 
+  bool owes_bans(const peer_gateway&) const;
   void send_changes(const std::string& gateway, peer&);
   void on_changes(const std::string& from, const msg::ban_changes&);
   void on_list_changed();

@@ -278,11 +278,15 @@ private:
       asked.keys = core_.callers.depends_on_provider() ? gated_request::key_need::certain
                                                        : gated_request::key_need::possible;
     }
+    wait_at_gate(asked, found.of_path->kind, [this, target, found] { carry_out(target, found); });
+  }
+
+  void wait_at_gate(gated_request asked, route_kind kind, std::function<void()> go_on) {
     core_.answering.insert(shared_from_this());
-    core_.gate.enter(asked, [weak = weak_from_this(), target, found](bool admitted) {
+    core_.gate.enter(asked, [weak = weak_from_this(), kind, go_on = std::move(go_on)](bool admitted) {
       const auto self = weak.lock();
       if (!self || self->core_.answering.erase(self) == 0) return;
-      admitted ? self->carry_out(target, found) : self->not_ready(found.of_path->kind);
+      admitted ? go_on() : self->not_ready(kind);
     });
   }
 
@@ -511,7 +515,16 @@ private:
         return reply(error_reply(429, "limit_reached", "too many requests for --join-rate: wait a second"));
       }
     }
-    api_request asked{target, found.parameters, request_.body(), std::get<grant>(decided)};
+    const auto& rights = std::get<grant>(decided);
+    if (!core_.gate.lacks_bans() || !depends_on_bans(*found.of_path, rights))
+      return serve_api(target, found, rights);
+    const auto waited = std::chrono::floor<millis>(core_.real_now() - arrived_at_);
+    wait_at_gate({.what = gated_request::kind::checked, .waited = waited}, found.of_path->kind,
+                 [this, target, found, rights] { serve_api(target, found, rights); });
+  }
+
+  void serve_api(const url& target, const route_match& found, const grant& rights) {
+    api_request asked{target, found.parameters, request_.body(), rights};
     asked.is_waiting = [weak = weak_from_this()] {
       const auto self = weak.lock();
       return self && !self->has_client_closed();

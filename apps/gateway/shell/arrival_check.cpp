@@ -9,7 +9,7 @@ namespace rollcall::gateway {
 
 namespace {
 
-/// Longer than a round trip between continents. The readiness check has waited for peers that hang.
+/// Longer than a round trip between continents. A stop of the gateway waits for one attempt.
 constexpr millis introduction_timeout{1000};
 
 bool hears_a_peer(const tracker& t) {
@@ -39,8 +39,15 @@ std::string arrival_check::advance(const tracker& gateways) {
     if (is_misconfigured) stage_ = start_stage::misconfigured;
     return what;
   }
-  // Events and removals go only to the gateways that their sender knows.
-  if (stage_ < start_stage::synced) static_cast<void>(gateways.sync(introduction_timeout));
+  // Events and removals go only to the gateways that their sender knows, and bans come from those.
+  if (stage_ < start_stage::synced) {
+    const auto met = gateways.sync(introduction_timeout);
+    if (met && !met->timed_out.empty()
+        && ++introductions_ * introduction_timeout < timing::max_ban_wait) {
+      stage_ = start_stage::linked;
+      return "the node " + met->timed_out.front() + " has not named its gateways yet";
+    }
+  }
   what = actors::missing_drained(tracker_);
   stage_ = what.empty() ? start_stage::complete : start_stage::synced;
   return what;

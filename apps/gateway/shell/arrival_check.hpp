@@ -39,6 +39,7 @@ private:
   std::function<actors::start_progress()> readiness_;
   const node_readiness* node_; ///< null outside the CLI
   start_stage stage_ = start_stage::alone;
+  int introductions_ = 0;    ///< the attempts to meet all gateways that have timed out
   mutable std::mutex mutex_; ///< guards `missing_`
   std::string missing_ = "the peers have not been asked yet";
 };

@@ -89,7 +89,8 @@ if(TARGET rollcall_gateway_sim)
   # Two gateways have one lease, and one gives it up during a renewal.
   add_test(NAME gateway_sim_yielded_lease COMMAND rollcall_sim gateway --seeds 1 --from 9113344)
   add_test(NAME gateway_sim_bans COMMAND rollcall_sim gateway --bans --seeds 1000)
-  set_tests_properties(gateway_sim_bans PROPERTIES LABELS "gateway;extended;compute" TIMEOUT 600)
+  add_test(NAME gateway_sim_tokens COMMAND rollcall_sim gateway --tokens --seeds 500)
+  set_tests_properties(gateway_sim_bans gateway_sim_tokens PROPERTIES LABELS "gateway;extended;compute" TIMEOUT 600)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>

@@ -235,6 +235,22 @@ test("bans outlast a rolling deploy, and a gateway has them when it is ready", a
   assert.equal(await tryJoin(c, "realtime:room", "user1999"), "banned")
 })
 
+test("a starting gateway admits no user before it has the bans", async t => {
+  const a = await start(t), topic = "realtime:room", eve = userToken("eve")
+  await ban(a, "", "eve")
+  await a.suspend()
+  const b = await Program.start(["--name", "late", "--jwt-secret-file", secretFile, "--seed", a.ready.listen, "--alone-after", "10min"])
+  t.after(() => b.kill())
+  // After 8 s the gateway gives up, and a client tries again.
+  const joinOf = user => until(() => tryJoin(b, topic, user).catch(error => assert.equal(error.status, 503)), "a join")
+  const errorOf = (...request) => until(() => api(b, ...request, eve).then(x => x.status !== 503 && (x.error ?? "ok")), "a response")
+  const results = Promise.all([joinOf("ada"), joinOf("eve"), errorOf("GET", "/topics/" + topic, undefined),
+    errorOf("POST", `/topics/${topic}/presences`, { ttl: "1h" }), errorOf("POST", `/topics/${topic}/events`, { event: "x" })])
+  await sleep(1500)
+  a.child.kill("SIGCONT")
+  assert.deepEqual(await results, ["ok", "banned", "banned", "banned", "banned"])
+})
+
 test("a ban ends when it expires or is lifted, and a later one replaces it", async t => {
   const a = await start(t), b = await start(t, "--seed", a.ready.listen)
   const results = () => Promise.all(["realtime:1", "realtime:2"].map(topic => tryJoin(b, topic, "ada")))

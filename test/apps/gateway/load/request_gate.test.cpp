@@ -7,6 +7,8 @@
 namespace rig {
 
 struct starting_gateway {
+  explicit starting_gateway(const gateway_options& o = {}) : a{'a', {}, o, start_stage::alone} {}
+
   using kind = gated_request::kind;
   using key_need = gated_request::key_need;
 
@@ -20,8 +22,53 @@ struct starting_gateway {
     return result + " after " + std::to_string(waited);
   }
 
-  host a{'a', {}, {}, start_stage::alone};
+  host a;
 };
+
+struct starting_with_tokens : starting_gateway {
+  starting_with_tokens() : starting_gateway(options()) {}
+
+  static gateway_options options() {
+    gateway_options o;
+    o.jwt_secret_file = "secret";
+    return o;
+  }
+  void get_bans_of(const std::string& peer) {
+    a.logic->banning.on_message(peer, msg::ban_changes{});
+  }
+};
+
+TEST_CASE_METHOD(starting_with_tokens, "gate: users wait for the bans, and the backend does not") {
+  CHECK(ask(kind::checked, true) == "503 after 8000");
+  a.list_peers({{.name = "b", .node = "b", .open = false, .has_bans = true}});
+  const auto stage = GENERATE(start_stage::linked, start_stage::synced, start_stage::complete);
+  a.logic->on_start_progress(stage, true);
+  CHECK(ask(kind::write, true) == (stage == start_stage::linked ? "ok after 500" : "ok after 0"));
+  if (stage == start_stage::complete) CHECK(ask(kind::read, true) == "ok after 0");
+  int admitted = 0;
+  for (const auto what : {kind::session, kind::checked})
+    a.logic->gate.enter({what}, [&](bool x) { admitted += x ? 1 : 0; });
+  a.advance(4s);
+  a.logic->on_start_progress(stage, true);
+  CHECK(admitted == 0);
+  SECTION("they arrive") { get_bans_of("b"); }
+  SECTION("the peer hangs") { a.advance(1s); }
+  a.logic->on_start_progress(std::max(stage, start_stage::synced), true);
+  CHECK(admitted == 2);
+}
+
+TEST_CASE_METHOD(starting_with_tokens, "gate: the bans of a ready peer suffice if a node hangs") {
+  a.logic->on_start_progress(start_stage::linked, true);
+  CHECK(ask(kind::session, false) == "503 after 8000");
+  a.list_peers({{.name = "b", .node = "b", .has_bans = true}});
+  a.logic->on_start_progress(start_stage::linked, true);
+  CHECK(ask(kind::session, false) == "503 after 8000");
+  a.logic->on_start_progress(start_stage::linked, true);
+  CHECK(a.logic->gate.lacks_bans());
+  get_bans_of("b");
+  a.logic->on_start_progress(start_stage::linked, true);
+  CHECK(ask(kind::session, false) == "ok after 0");
+}
 
 TEST_CASE_METHOD(starting_gateway, "gate: no read passes without the presences") {
   a.logic->on_start_progress(GENERATE(start_stage::alone, start_stage::linked, start_stage::synced),
