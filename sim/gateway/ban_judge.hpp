@@ -25,6 +25,7 @@ public:
     instant ttl{0}; ///< 0 for a lift
     /// The ban expires between these times, depending on the gateway's clock.
     instant earliest_end{0}, latest_end{0};
+    const gateway_host* origin = nullptr;
     std::map<const gateway_host*, instant> known_since{};
 
     bool is_known_to(const gateway_host& x, instant by) const {
@@ -45,6 +46,7 @@ public:
                     ttl,
                     end - fastest,
                     end - slowest,
+                    &at,
                     {{&at, stage_.now()}}});
     return all_.size() - 1;
   }
@@ -76,13 +78,18 @@ public:
   /// Returns true if a ban may have been in force there at some time after `since`.
   bool may_keep_out(const gateway_host& at, const std::string& topic, const std::string& key,
                     instant since) const {
-    std::map<std::string, bool> may_hold; // by topic
-    for (const auto& x : all_) {
-      if (x.key != key) continue;
-      if (x.ttl.count() != 0 && since <= x.latest_end) may_hold[x.topic] = true;
-      if (x.ttl.count() == 0 && x.is_known_to(at, since)) may_hold[x.topic] = false;
+    for (auto ban = all_.begin(); ban != all_.end(); ++ban) {
+      if (ban->key != key || (ban->topic != topic && !ban->topic.empty())) continue;
+      if (ban->ttl.count() == 0 || since > ban->latest_end) continue;
+      // A lift is kept only for the bans that its gateway knew, and until they end by any clock.
+      const auto lifts = [&](const request& x) {
+        return x.ttl.count() == 0 && x.key == key && x.topic == ban->topic
+               && ban->is_known_to(*x.origin, x.at)
+               && x.is_known_to(at, std::min(since, ban->earliest_end));
+      };
+      if (std::none_of(ban, all_.end(), lifts)) return true;
     }
-    return may_hold[topic] || may_hold[""];
+    return false;
   }
 
 private:

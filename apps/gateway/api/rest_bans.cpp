@@ -1,11 +1,15 @@
 #include "gateway/api/rest_bans.hpp"
 
+#include "base/safe_text.hpp"
 #include "base/text.hpp"
 #include "gateway/api/rest_events.hpp"
 #include "gateway/auth/json_web_key.hpp"
-#include "json/ignored_member.hpp"
+#include "gateway/rooms/presence_json.hpp"
 #include "json/names.hpp"
 #include "json/read.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
 
 namespace rollcall::gateway {
 
@@ -13,8 +17,34 @@ namespace {
 
 constexpr const char* ban_ttl_form = R"(ttl must be a duration from 100ms to 24h, such as "1h")";
 
-void change_ban(core& c, const api_request& r, std::optional<millis> ttl, std::string warning,
-                const respond& to) {
+using ban_request_names = std::initializer_list<std::string_view>;
+
+/// Returns the response to an unknown parameter or field. If it were ignored, a ban that is meant
+/// for one topic could apply to all.
+std::optional<http_reply> reject_unknown(const api_request& r, ban_request_names parameters,
+                                         ban_request_names fields, boost::json::object& body) {
+  const auto unknown = [](std::string_view kind, std::string_view name) {
+    constexpr std::size_t max_shown_bytes = 64;
+    return error_reply(400, "bad_request",
+                       fmt::format("this route has no {} \"{}\": remove it, and name a topic or a "
+                                   "key only in the path, as in /api/topics/TOPIC/bans/KEY",
+                                   kind, truncate_utf8(spell_name(name), max_shown_bytes)));
+  };
+  for (const auto& [name, value] : r.target.query)
+    if (name != "token" && name != "apikey" && std::ranges::count(parameters, name) == 0)
+      return unknown("parameter", name);
+  auto read = read_json(r.body.empty() ? "{}" : r.body, max_frame_depth);
+  auto* value = std::get_if<boost::json::value>(&read);
+  if (value == nullptr || !value->is_object())
+    return error_reply(400, "bad_json", "the request body must be a JSON object");
+  body = std::move(value->get_object());
+  for (const auto& field : body)
+    if (const std::string_view name{field.key()}; std::ranges::count(fields, name) == 0)
+      return unknown("field", name);
+  return std::nullopt;
+}
+
+void change_ban(core& c, const api_request& r, std::optional<millis> ttl, const respond& to) {
   const auto topic = r.parameters.size() == 2 ? std::optional{r.parameters[0]} : std::nullopt;
   const auto& key = r.parameters.back();
   if (const auto wrong = check_ban(c, topic, key, ttl)) {
@@ -23,7 +53,7 @@ void change_ban(core& c, const api_request& r, std::optional<millis> ttl, std::s
     return to(error_reply(wrong.code == errc::too_large ? 413 : 400, code, wrong.message));
   }
   c.banning.submit(topic.value_or(""), key, ttl.value_or(millis{0}),
-                   confirmation_response(to, ttl ? "ban" : "end of the ban", std::move(warning)));
+                   confirmation_response(to, ttl ? "ban" : "end of the ban"));
 }
 
 /// Returns nothing if the text is neither empty nor the field `next` of a page.
@@ -47,50 +77,50 @@ problem check_ban(const core& c, const std::optional<std::string>& topic, const 
                              "name: ban the user from each topic, or from all topics"};
   if (!relay::fits(spell_name(topic.value_or("")), spell_name(key), c.env.peers().max_bytes()))
     return {errc::too_large, "the key and the topic must fit into max_dispatch_bytes: raise it"};
-  if (ttl && !c.banning.has_room_for(topic.value_or(""), key))
-    return {errc::limit_reached, "the gateway has no room for more bans: wait until some have "
-                                 "expired, and give shorter ttls"};
-  return {};
+  if (!ttl) return {};
+  auto why = c.banning.lack_of_room(topic.value_or(""), key);
+  return why.empty() ? problem{} : problem{errc::limit_reached, std::move(why)};
 }
 
 void put_ban(core& c, const api_request& r, const respond& to) {
-  const auto read = read_json(r.body.empty() ? "{}" : r.body, max_frame_depth);
-  const auto* value = std::get_if<boost::json::value>(&read);
-  const auto* body = value == nullptr ? nullptr : value->if_object();
-  if (body == nullptr)
-    return to(error_reply(400, "bad_json", R"(the request body must be {"ttl":DURATION})"));
-  const auto* text = body->if_contains("ttl");
+  boost::json::object body;
+  if (const auto wrong = reject_unknown(r, {}, {"ttl"}, body)) return to(*wrong);
+  const auto* text = body.if_contains("ttl");
   const auto ttl = text != nullptr && text->is_string()
                        ? parse_duration(text->get_string().subview())
                        : std::nullopt;
   if (!ttl) return to(error_reply(400, "bad_ttl", ban_ttl_form));
-  static constexpr std::string_view known[] = {"ttl"};
-  change_ban(c, r, ttl, ignored_member(*body, known), to);
+  change_ban(c, r, ttl, to);
 }
 
 void delete_ban(core& c, const api_request& r, const respond& to) {
-  change_ban(c, r, std::nullopt, {}, to);
+  boost::json::object body;
+  if (const auto wrong = reject_unknown(r, {}, {}, body)) return to(*wrong);
+  change_ban(c, r, std::nullopt, to);
 }
 
 void list_bans(core& c, const api_request& r, const respond& to) {
+  boost::json::object body;
+  if (const auto wrong = reject_unknown(r, {"after", "limit"}, {}, body)) return to(*wrong);
   const auto limit = limit_of(r.target);
   if (!limit) return to(bad_limit());
   const auto after = read_ban_cursor(r.target.parameter("after"));
   if (!after)
     return to(error_reply(400, "bad_request", "after must be the field next of an earlier page"));
-  auto page = c.bans.in_force(*after, *limit + 1, c.env.wall_time());
-  const bool has_more = page.size() > *limit;
-  if (has_more) page.pop_back();
+  const auto page = c.bans.in_force(*after, *limit + 1, c.env.wall_time());
   json_writer out;
   out.open('{').key("bans").open('[');
-  for (const auto& x : page) {
+  std::size_t count = 0;
+  while (count < std::min(*limit, page.size()) && out.text().size() < most_page_bytes) {
+    const auto& x = page[count++];
     out.open('{').member("key", x.key).key("topic");
     x.topic.empty() ? out.raw("null") : out.value(x.topic);
     out.member("expires", x.until.count()).close('}');
   }
   out.close(']').key("next");
-  if (has_more)
-    out.value(encode_base64url(page.back().key) + "." + encode_base64url(page.back().topic));
+  if (count < page.size())
+    out.value(encode_base64url(page[count - 1].key) + "."
+              + encode_base64url(page[count - 1].topic));
   else
     out.raw("null");
   to({200, out.close('}').take()});

@@ -202,17 +202,15 @@ void send_realtime_event(core& c, const api_request& r, const respond& to) {
   publish(c, r.rights, read_realtime_single(c, r, r.parameters[0], r.parameters[1]), to);
 }
 
-relay::confirmation confirmation_response(const respond& to, const char* what,
-                                          std::string warning) {
-  return [to, what, warning = std::move(warning)](const std::vector<std::string>& unconfirmed) {
-    if (unconfirmed.empty()) return to(accepted_reply(warning));
+relay::confirmation confirmation_response(const respond& to, const char* what) {
+  return [to, what](const std::vector<std::string>& unconfirmed) {
+    if (unconfirmed.empty()) return to(accepted_reply());
     json_writer out;
     out.open('{').key("unconfirmed").open('[');
     for (const auto& node : unconfirmed) out.value(node);
     out.close(']').member("warning",
                           std::string{"the gateways of these nodes have not confirmed the "} + what
-                              + ": if they are still running, repeat the request"
-                              + (warning.empty() ? "" : "; " + warning));
+                              + ": if they are still running, repeat the request");
     to({202, out.close('}').take()});
   };
 }

@@ -23,8 +23,7 @@ void send_realtime_event(core&, const api_request&, const respond&);
 std::vector<named_topic> topics_in_batch(const api_request&);
 
 /// Returns a confirmation that responds, with the nodes that have not confirmed `what`.
-relay::confirmation confirmation_response(const respond&, const char* what,
-                                          std::string warning = {});
+relay::confirmation confirmation_response(const respond&, const char* what);
 /// Checks the names in a removal or a ban, which may be spellings (json/names.hpp).
 /// Errors: bad_topic, bad_key. Thread-safety: any thread.
 problem check_names(const std::optional<std::string>& topic, const std::string& key);

@@ -50,10 +50,12 @@ ban_record ban_list::successor(std::string_view topic, std::string_view key, mil
   const auto* old = find(topic, key);
   const auto version = old == nullptr ? now : std::max(now, old->version + millis{1});
   const bool lifts = ttl.count() == 0;
-  // A lift may also be meant for a ban that has yet to arrive here.
-  const auto kept_until = version + (lifts ? max_ttl : ttl);
-  return {spell_name(key), spell_name(topic), version, lifts ? millis{0} : now + ttl,
-          old == nullptr ? kept_until : std::max(kept_until, old->kept_until)};
+  auto kept_until = old == nullptr ? now : old->kept_until;
+  if (!lifts) kept_until = std::max(kept_until, version + ttl);
+  // This lift may be meant for a ban of any length that has yet to arrive here. But an application
+  // that lifts bans which do not exist must not use up the room for real ones.
+  if (lifts && old == nullptr && bytes_ < max_bytes_ / 2) kept_until = version + max_ttl;
+  return {spell_name(key), spell_name(topic), version, lifts ? millis{0} : now + ttl, kept_until};
 }
 
 ban_list::merge_result ban_list::merge(ban_record x, millis now) {
@@ -64,14 +66,14 @@ ban_list::merge_result ban_list::merge(ban_record x, millis now) {
     if (std::tie(x.version, x.until) < std::tie(old.version, old.until)) x = old;
     x.kept_until = kept_until;
     if (x == old) return merge_result::ignored;
+    if (old.is_lift()) --lifts_;
   } else {
-    // An application that lifts bans which do not exist must not use up the room for real ones.
-    if (x.kept_until <= now || (x.until <= now && bytes_ >= max_bytes_ / 2))
-      return merge_result::ignored;
+    if (x.kept_until <= now) return merge_result::ignored;
     if (bytes_ >= 2 * max_bytes_) return merge_result::no_room;
     at = records_.try_emplace({x.key, x.topic}, entry{x}).first;
     bytes_ += x.memory();
   }
+  if (x.is_lift()) ++lifts_;
   by_revision_.emplace(revision_ + 1, &at->second.record);
   by_revision_.erase(at->second.revision);
   at->second = {std::move(x), ++revision_};
@@ -82,6 +84,7 @@ void ban_list::sweep(millis now) {
   std::erase_if(records_, [this, now](const auto& x) {
     if (now < x.second.record.kept_until) return false;
     bytes_ -= x.second.record.memory();
+    if (x.second.record.is_lift()) --lifts_;
     by_revision_.erase(x.second.revision);
     return true;
   });

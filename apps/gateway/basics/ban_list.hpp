@@ -29,6 +29,7 @@ struct ban_record {
 
   /// Returns about what it takes in a list, and more than it takes in a message.
   std::size_t memory() const noexcept { return 256 + 2 * (key.size() + topic.size()); }
+  bool is_lift() const noexcept { return until.count() == 0; }
   bool operator==(const ban_record&) const = default;
 };
 
@@ -60,6 +61,11 @@ public:
 
   bool empty() const noexcept { return records_.empty(); }
   bool is_full() const noexcept { return bytes_ >= max_bytes_; }
+  /// These count all records, and those that lift a ban.
+  std::size_t size() const noexcept { return records_.size(); }
+  std::size_t lifts() const noexcept { return lifts_; }
+  /// Returns the sum of `ban_record::memory`.
+  std::size_t memory() const noexcept { return bytes_; }
   bool has_record(std::string_view topic, std::string_view key) const;
   /// Returns when the bans end that keep this key out of the topic; nothing if none does.
   std::optional<millis> end_of(std::string_view topic, std::string_view key, millis now) const;
@@ -71,7 +77,7 @@ public:
   std::size_t count_in_force(millis now) const;
 
   /// Returns a record that replaces the known one, even if that came from a clock that is ahead.
-  /// A `ttl` of 0 lifts the ban.
+  /// A `ttl` of 0 lifts the ban. The lift is kept until the ban would have ended.
   ban_record successor(std::string_view topic, std::string_view key, millis ttl, millis now) const;
   merge_result merge(ban_record, millis now);
   /// Forgets the records that cannot matter any more. Complexity: linear.
@@ -90,7 +96,7 @@ private:
 
   const ban_record* find(std::string_view topic, std::string_view key) const;
 
-  std::size_t max_bytes_, bytes_ = 0;
+  std::size_t max_bytes_, bytes_ = 0, lifts_ = 0;
   std::uint64_t revision_ = 0;
   std::map<name, entry> records_;
   std::map<std::uint64_t, const ban_record*> by_revision_;

@@ -3,6 +3,7 @@
 #include "json/names.hpp"
 
 #include <algorithm>
+#include <fmt/format.h>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -38,9 +39,13 @@ bool ban_exchange::take(const ban_record& x) {
   return true;
 }
 
-bool ban_exchange::has_room_for(const std::string& topic, const std::string& key) const {
+std::string ban_exchange::lack_of_room(const std::string& topic, const std::string& key) const {
   const std::lock_guard lock{list_mutex_};
-  return !context_.bans.is_full() || context_.bans.has_record(topic, key);
+  const auto& all = context_.bans;
+  if (!all.is_full() || all.has_record(topic, key)) return {};
+  return fmt::format("the gateway has no room for more bans, and {} of its {} records are lifted "
+                     "bans, which count until they would have ended: wait until some have expired",
+                     all.lifts(), all.size());
 }
 
 void ban_exchange::on_list_changed() {

@@ -5,7 +5,7 @@
 // peer all changes of its list, one message at a time, until the peer has acknowledged them. That
 // repairs any loss, and gives a new gateway the whole list. Gateways that agree send nothing.
 //
-// Thread-safety: the gateway's thread only, except `has_room_for`.
+// Thread-safety: the gateway's thread only, except `lack_of_room`.
 #pragma once
 
 #include "gateway/peers/relay.hpp"
@@ -46,8 +46,8 @@ public:
   bool has_bans_of_ready_peer() const;
   /// Returns true while a linked peer may lack some of the list.
   bool has_unacknowledged() const;
-  /// Returns false if the list is full, and this ban would be a new one. Thread-safety: any thread.
-  bool has_room_for(const std::string& topic, const std::string& key) const;
+  /// Returns why the list cannot take this ban; empty if it can. Thread-safety: any thread.
+  std::string lack_of_room(const std::string& topic, const std::string& key) const;
 
 private:
   struct peer {

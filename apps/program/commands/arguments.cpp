@@ -1,5 +1,6 @@
 #include "program/commands/arguments.hpp"
 
+#include "base/safe_text.hpp"
 #include "base/text.hpp"
 #include "json/ignored_member.hpp"
 #include "json/to_meta.hpp"
@@ -12,6 +13,13 @@ namespace rollcall::tool {
 namespace json = boost::json;
 
 std::string arguments::ignored() const { return ignored_member(cmd_.members, asked_); }
+
+void arguments::reject_others() {
+  for (const auto& x : cmd_.members)
+    if (const std::string_view name{x.key()}; ok() && std::ranges::count(asked_, name) == 0)
+      problem_ = refusal{"bad_command", "\"" + cmd_.op + "\" has no field \""
+                                            + truncate_utf8(name, 64) + "\": correct or remove it"};
+}
 
 const json::value* arguments::find(std::string_view name) const {
   if (std::find(asked_.begin(), asked_.end(), name) == asked_.end()) asked_.push_back(name);
@@ -34,6 +42,12 @@ std::string arguments::text(std::string_view name) {
 
 std::optional<std::string> arguments::maybe_text(std::string_view name) {
   if (!has(name)) return std::nullopt;
+  return text(name);
+}
+
+std::optional<std::string> arguments::text_or_null(std::string_view name) {
+  const auto* x = find(name);
+  if (x == nullptr || x->is_null()) return std::nullopt;
   return text(name);
 }
 

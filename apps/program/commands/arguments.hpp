@@ -30,6 +30,8 @@ public:
   bool has(std::string_view name) const { return find(name) != nullptr; }
   std::string text(std::string_view name); ///< required
   std::optional<std::string> maybe_text(std::string_view name);
+  /// The same, but null also counts as absent.
+  std::optional<std::string> text_or_null(std::string_view name);
   std::optional<std::int64_t> maybe_integer(std::string_view name);
   std::vector<std::string> texts(std::string_view name); ///< required; an array of strings
   /// A duration like "10s".
@@ -45,6 +47,8 @@ public:
   const std::string& id() const noexcept { return cmd_.id; } ///< of the command
   /// Returns a warning about a member that was not asked for until now; empty if there is none.
   std::string ignored() const;
+  /// Makes such a member an error.
+  void reject_others();
 
 private:
   const boost::json::value* find(std::string_view name) const;

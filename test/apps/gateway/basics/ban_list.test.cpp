@@ -64,6 +64,23 @@ TEST_CASE("ban list: a lift beats a ban from a clock that is ahead, and one that
   }
 }
 
+TEST_CASE("ban list: a lift takes room only until its ban would have ended") {
+  ban_list x{roomy}, peer{1000};
+  const auto ban = x.successor("room", "ada", 1min, 1h);
+  x.merge(ban, 1h);
+  set_ban(x, "room", "ada", 0s, 1h + 1s);
+  for (const auto* key : {"bob", "eve"}) set_ban(peer, {}, key, 1h, 1h); // It is half full.
+  peer.merge(x.changes_after(0, roomy).records.at(0), 1h + 1s);
+  for (auto* one : {&x, &peer}) {
+    one->sweep(1h + 59s);
+    CHECK(one->merge(ban, 1h + 59s) == result::ignored);
+    CHECK(one->lifts() == 1);
+    one->sweep(1h + 1min);
+    CHECK(one->lifts() == 0);
+  }
+  CHECK(x.empty());
+}
+
 TEST_CASE("ban list: it merges twice its limit, and needless lifts leave room for bans") {
   ban_list x{10 * ban_record{"00", ""}.memory()};
   int next = 10;

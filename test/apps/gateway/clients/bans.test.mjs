@@ -351,8 +351,14 @@ test("bans are listed in pages, and a wrong request says what is wrong", async t
   assert.equal((await api(a, "PUT", "/topics//bans/eve", { ttl: "1h" })).error, "bad_topic")
   assert.equal((await api(a, "GET", "/bans?after=x")).error, "bad_request")
   assert.equal((await a.ask("ban", { key: "eve" })).error, "bad_option")
-  assert.equal((await bansOf(a)).length, wanted.length)
-  assert.match((await api(a, "PUT", "/bans/eve", { ttl: "24h", topic: "room" })).warning, /"topic" was ignored/)
+  for (const request of [["PUT", "/bans/eve?topic=room", { ttl: "1h" }], ["PUT", "/bans/eve", { ttl: "1h", topic: "room" }],
+    ["DELETE", "/bans/ada?topic=room"], ["DELETE", "/bans/ada", { topic: "room" }], ["GET", "/bans?key=ada"]])
+    assert.match(await api(a, ...request).then(x => `${x.status} ${x.message}`), /^400 this route has no \w+ "(topic|key)"/)
+  for (const op of ["ban", "unban"]) assert.equal((await a.ask(op, { key: "ada", topics: "room", ttl: "1h" })).error, "bad_command")
+  assert.equal((await api(a, "GET", "/bans?token=" + backend, undefined, "")).bans.length, wanted.length)
+  for (const x of listed) assert.equal((await a.ask("ban", { ...x, ttl: "2h" })).ok, true)
+  for (const x of listed) assert.equal((await a.ask("unban", x)).ok, true)
+  assert.deepEqual(await bansOf(a), [])
 })
 
 test("a full list rejects new bans, but still changes and lifts those that it has", async t => {
@@ -365,6 +371,10 @@ test("a full list rejects new bans, but still changes and lifts those that it ha
   assert.equal((await ban(a, topic, keyOf(0), "2h")).status, 202)
   assert.equal((await a.ask("ban", { topic, key: keyOf(0), ttl: "3h" })).ok, true)
   assert.equal((await api(a, "DELETE", banPath(topic, keyOf(0)))).status, 202)
+  assert.match((await ban(a, "", "ada")).message, / 1 of its \d+ records are lifted/)
+  const first = await api(a, "GET", "/bans?limit=10000"), second = await api(a, "GET", "/bans?limit=1&after=" + first.next)
+  assert.ok(JSON.stringify(first).length < 1.1 * 2 ** 20)
+  assert.deepEqual((await api(a, "GET", `/bans?limit=${first.bans.length - 1}`).then(x => api(a, "GET", "/bans?limit=2&after=" + x.next))).bans, [first.bans.at(-1), ...second.bans])
 })
 
 test("a handler's refusal as banned is no ban, and a ban is not put to the handler", async t => {
