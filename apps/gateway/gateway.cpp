@@ -474,7 +474,8 @@ caf::error server_access::expel(server& from, const std::optional<std::string>& 
   auto& c = from.impl_->shared;
   const bool is_pattern = topic && looks_like_pattern(c.tracker, *topic);
   relay::confirmation done;
-  if (on_accepted && !is_pattern) done = on_accepted();
+  if (on_accepted && !is_pattern)
+    done = [reply = on_accepted()](const auto& unconfirmed) { reply(unconfirmed, false); };
   const auto begin = [&c, topic, key, done, is_from_json = on_accepted != nullptr] {
     if (is_from_json) return expel_spelled(c, topic.value_or(""), key, grant::all(), done);
     topic ? c.remove_key(*topic, key, done) : c.disconnect_key(key, done);
@@ -567,6 +568,7 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
     c.provider = std::get<0>(std::move(started));
     c.callers.published = &c.provider->published();
   }
+  if (const auto wrong = c.restore_bans()) return make_error(wrong.code, wrong.message);
   if (auto error = x->listen()) return error;
   const compat::caller_thread mine;
   auto links = peer_links::start(system, t, c.cluster, c);

@@ -29,8 +29,8 @@ class server {
 public:
   /// Raises the soft limit of the process on file descriptors (RLIMIT_NOFILE) to the hard limit.
   /// With `jwt_key_url`, waits for the first response of the provider.
-  /// Errors: bad_option, bad_address, not_loopback, cannot_listen, bad_tls, other_system,
-  /// limit_reached.
+  /// Errors: bad_option (also if the file of the bans exists, but cannot be read), bad_address,
+  /// not_loopback, cannot_listen, bad_tls, other_system, limit_reached.
   static expected<std::unique_ptr<server>> start(caf::actor_system&, tracker, cluster_node,
                                                  gateway_options);
   /// Calls `stop`.
@@ -62,8 +62,9 @@ public:
 
   /// Keeps the user with this key or subject out of all topics for `ttl`, from 100 ms to 24 hours.
   /// Until the ban expires or is lifted, no gateway that knows of it lets her join, read, send or
-  /// be present, and each ends what she has open. A later ban of the key replaces this one. Bans
-  /// are lost when all gateways stop. The call returns at once, like `disconnect`.
+  /// be present, and each ends what she has open. A later ban of the key replaces this one. Each
+  /// gateway saves it in its `state_directory`, or tells `warned` why it cannot. The call returns at
+  /// once, like `disconnect`.
   /// Errors: bad_key, bad_option (the ttl), too_large (for `max_dispatch_bytes`), limit_reached
   /// (there are too many bans), shutting_down.
   caf::error ban(const std::string& key, millis ttl);

@@ -27,6 +27,7 @@ public:
     instant earliest_end{0}, latest_end{0};
     const gateway_host* origin = nullptr;
     std::map<const gateway_host*, instant> known_since{};
+    bool is_saved = false; ///< The file of its origin's node must have it.
 
     bool is_known_to(const gateway_host& x, instant by) const {
       const auto found = known_since.find(&x);
@@ -52,6 +53,15 @@ public:
   }
   void on_confirmed(std::size_t number, const gateway_host& by) {
     all_[number].known_since.try_emplace(&by, stage_.now());
+  }
+  void on_saved(std::size_t number) { all_[number].is_saved = true; }
+  /// A gateway starts, and must know of all that its predecessors have saved in their file.
+  void on_start(const gateway_host& at, bool has_file) {
+    for (auto& x : all_) {
+      if (x.origin->node() != at.node()) continue;
+      x.is_saved = x.is_saved && has_file;
+      if (x.is_saved) x.known_since.try_emplace(&at, stage_.now() - instant{1});
+    }
   }
   /// From `since` on, `to` must have all that `from` knew before `as_of`.
   void pass_on(const gateway_host& from, const gateway_host& to, instant as_of, instant since) {

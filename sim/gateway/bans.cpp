@@ -67,7 +67,7 @@ public:
         wait(stage_.up_to(r.pick({5, 100, 1000})));
       }
     }
-    wait(std::max(faults_end_ - stage_.now(), 0ms));
+    while (stage_.now() < faults_end_) wait(faults_end_ - stage_.now());
     stage_.faulty = false;
     stage_.calm_from = stage_.now() + 21s; // A poll that was lost has timed out by then.
     wait(22s + ban_judge::max_spread);
@@ -130,11 +130,14 @@ private:
     std::vector<const gateway_host*> met;
     for (const auto& x : stage_.hosts)
       if (x && at.has_seen(*x, instant::max())) met.push_back(x.get());
-    at.logic().banning.submit(topic, key, ttl, [=, this](const std::vector<std::string>& silent) {
+    const auto done = [=, this](const std::vector<std::string>& silent, bool is_unsaved) {
+      if (!is_unsaved) judge_.on_saved(number);
       for (const auto* x : met)
         if (x->running() && std::ranges::count(silent, world::name_of(x->node())) == 0)
           judge_.on_confirmed(number, *x);
-    });
+      if (stage_.fault(.02)) restart_after_response();
+    };
+    at.logic().banning.submit(topic, key, ttl, done);
   }
 
   // -- what must have spread
@@ -204,6 +207,8 @@ private:
     if (slot || stage_.now() < stage_.bye_arrives)
       return stage_.after(50ms, [this, n] { start(n); }); // It is still stopping.
     slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options_, capacity_));
+    if (loses_files_ && stage_.chance.chance(.5)) stage_.files.erase(n);
+    judge_.on_start(*slot, stage_.files.contains(n));
     slot->start(0ms);
     started_at_[slot.get()] = stage_.now();
     slot->on_user = [this, &x = *slot] { expect_bans_of_peers(x); };
@@ -214,8 +219,24 @@ private:
     restarting_.erase(n);
   }
 
+  void restart_after_response() {
+    faults_end_ = std::max(faults_end_, stage_.now() + 1ms);
+    stage_.after(0ms, [this] { restart_all(); });
+  }
+
+  void restart_all() {
+    faults_end_ = std::max(faults_end_, stage_.now() + 12s);
+    const bool crashes = stage_.chance.chance(.7);
+    for (const auto& x : std::vector{stage_.hosts}) {
+      if (!x || !restarting_.insert(x->node()).second) continue;
+      crashes ? x->crash() : x->stop_gracefully();
+      stage_.after(stage_.up_to(stage_.chance.pick({100, 6000})), [this, n = x->node()] { start(n); });
+    }
+  }
+
   void inject_fault() {
     auto& r = stage_.chance;
+    if (r.chance(.15)) return restart_all();
     const auto host = pick_gateway(stage_);
     if (!host) return;
     const int n = host->node();
@@ -234,6 +255,7 @@ private:
   stage stage_;
   ban_judge judge_{stage_};
   const int max_skew_ = stage_.chance.pick({0, 50, 3000, 60'000}); ///< in milliseconds
+  const bool loses_files_ = stage_.chance.chance(.3);
   gateway::gateway_options options_;
   gateway::load_limits capacity_;
   std::vector<std::shared_ptr<gateway_host>> all_hosts_; ///< also those that have ended

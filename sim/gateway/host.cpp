@@ -62,7 +62,12 @@ void gateway_host::start(instant without_keys) {
   running_ = true;
   stage_.nodes.listen(node_, this);
   stage_.nodes.start(node_);
+  std::istringstream file{stage_.options.bug == canary::unread_file ? "" : stage_.files[node_].bytes};
+  if (!file.str().empty() && !engine_->banning.restore(file))
+    stage_.fail("G22: " + node_name_ + " cannot read its bans");
   stage_.nodes.track(node_, starting_topic, name_);
+  if (!engine_->bans.empty() && stage_.options.bug != canary::unawaited_bans)
+    stage_.nodes.track(node_, bans_topic, name_);
   stage_.nodes.track(node_, gateway_topic, name_);
   stage_.after(stage_.up_to(stage_.chance.pick({20, 20, 2000})),
                in_gateway([this] { catch_up(); }));
@@ -225,6 +230,8 @@ void gateway_host::finish_stop(instant began) {
 void gateway_host::end(bool graceful) {
   if (!std::exchange(running_, false)) return;
   const auto self = shared_from_this();
+  if (!unwritten_.empty())
+    stage_.files[node_].append(unwritten_.substr(0, stage_.chance.below(unwritten_.size())));
   stage_.nodes.listen(node_, nullptr);
   if (graceful) stage_.nodes.untrack(node_, gateway_topic, name_);
   stage_.nodes.stop(node_, graceful);
@@ -613,6 +620,37 @@ void gateway_host::send(const std::string& gateway, gateway::peer_message x) {
       if (!s.cuts.contains(way)) deliver();
     });
   }
+}
+
+// -- the disk --------------------------------------------------------------------------
+
+void gateway_host::use_disk(task operation, result done) {
+  if (!running_) return;
+  const auto delay = stage_.up_to(stage_.fault(.02) ? 8000 : stage_.chance.pick({1, 300}));
+  stage_.after(delay, in_gateway([this, operation = std::move(operation), done = std::move(done)] {
+                 const bool fails = stage_.fault(.03);
+                 if (fails && !unwritten_.empty())
+                   stage_.files[node_].append(unwritten_.substr(0, unwritten_.size() / 2));
+                 if (!fails) operation();
+                 unwritten_.clear();
+                 done(fails ? "the disk is full" : "");
+               }));
+}
+
+void gateway_host::append(std::string lines, result done) {
+  if (stage_.options.bug == canary::unsaved_lifts)
+    for (std::size_t at = 0; (at = lines.find(R"("until":0,)", at)) != std::string::npos;)
+      lines[at] = '?';
+  if (stage_.options.bug == canary::early_save) {
+    stage_.after(300ms, in_gateway([this, lines] { stage_.files[node_].append(lines); }));
+    return post([done = std::move(done)] { done({}); });
+  }
+  unwritten_ = std::move(lines);
+  use_disk([this] { stage_.files[node_].append(unwritten_); }, std::move(done));
+}
+
+void gateway_host::compact(std::size_t max_bytes, millis now, result done) {
+  use_disk([=, this] { stage_.files[node_].compact(max_bytes, now); }, std::move(done));
 }
 
 void partition(stage& s, int a, int b, instant length) {

@@ -25,7 +25,8 @@ class gateway_host final : public std::enable_shared_from_this<gateway_host>,
                            private listener,
                            private gateway::environment,
                            private gateway::tracker_port,
-                           private gateway::peer_port {
+                           private gateway::peer_port,
+                           private gateway::disk_port {
 public:
   using task = std::function<void()>;
 
@@ -129,6 +130,7 @@ private:
   }
   gateway::tracker_port& presences() override { return *this; }
   gateway::peer_port& peers() override { return *this; }
+  gateway::disk_port& disk() override { return *this; }
 
   // -- tracker_port
   const std::string& node_name() const override { return node_name_; }
@@ -154,6 +156,12 @@ private:
   void announce_open() override;
   void announce_bans(bool has_some) override;
   std::size_t max_bytes() const noexcept override { return 4096; }
+
+  // -- disk_port
+  void append(std::string lines, result) override;
+  void compact(std::size_t max_bytes, millis now, result) override;
+  /// Runs the operation after a while, unless it fails.
+  void use_disk(task operation, result);
 
   /// Returns a task that runs `f` by `execute`.
   task in_gateway(task f);
@@ -205,6 +213,7 @@ private:
   std::optional<cluster::readiness> seed_readiness_; ///< decides until then
   std::set<std::string> sent_away_;
   std::shared_ptr<feed> feed_;
+  std::string unwritten_; ///< A crash leaves a part of these lines in the file.
   bool ignores_untracks_ = false; ///< for `canary::rejoin_ghost`
   instant alarm_ = instant::max();
 };

@@ -32,6 +32,7 @@
 //   G20 a gateway that was frozen takes no user offline whose request has waited in a socket
 //   G21 no gateway that must know of a ban lets that user join, read, send or be present, and none
 //       keeps a user out without a ban; this has its own runs (bans.hpp)
+//   G22 a gateway that restarts with its file knows of each ban and lift that it has called saved
 //
 // The stream, and each channel of phoenix.js and realtime-js, also have a `history_judge`.
 //
@@ -79,6 +80,9 @@ enum class canary : std::uint8_t {
   unawaited_bans,     ///< a starting gateway does not wait for the bans of its peers
   false_confirmation, ///< a gateway confirms a ban before it has it
   early_users,        ///< a starting gateway admits users before it has the bans
+  unread_file,        ///< a gateway starts without the bans in its file
+  early_save,         ///< a gateway responds before the disk has the ban
+  unsaved_lifts,      ///< the file does not get lifts
 };
 
 struct canary_name {
@@ -111,6 +115,9 @@ inline constexpr canary_name all_canaries[] = {
     {canary::unawaited_bans, "unawaited_bans"},
     {canary::false_confirmation, "false_confirmation"},
     {canary::early_users, "early_users"},
+    {canary::unread_file, "unread_file"},
+    {canary::early_save, "early_save"},
+    {canary::unsaved_lifts, "unsaved_lifts"},
 };
 
 struct run_options {

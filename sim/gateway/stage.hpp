@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/basics/instant.hpp"
+#include "sim/gateway/ban_file_model.hpp"
 #include "sim/gateway/link_stall.hpp"
 #include "sim/gateway/online_users.hpp"
 #include "sim/gateway/run.hpp"
@@ -107,6 +108,7 @@ struct stage {
   std::vector<instant> clocks;        ///< see `clock_of`; empty: all clocks are right
   instant calm_from = instant::max(); ///< No fault has any effect on a client after this time.
   std::size_t ban_messages = 0;       ///< between gateways, outside the relay
+  std::map<int, ban_file_model> files; ///< by node
   link_stall stall;                   ///< the latest one
   online_users online;
   owner_log<std::string> owners;

@@ -53,7 +53,9 @@ void change_ban(core& c, const api_request& r, std::optional<millis> ttl, const 
     return to(error_reply(wrong.code == errc::too_large ? 413 : 400, code, wrong.message));
   }
   c.banning.submit(topic.value_or(""), key, ttl.value_or(millis{0}),
-                   confirmation_response(to, ttl ? "ban" : "end of the ban"));
+                   [to, what = ttl ? "ban" : "end of the ban"](const auto& nodes, bool is_unsaved) {
+                     to(confirmation_reply(what, nodes, is_unsaved));
+                   });
 }
 
 /// Returns nothing if the text is neither empty nor the field `next` of a page.

@@ -10,8 +10,8 @@
 
 namespace rollcall::gateway {
 
-/// The body is `{"ttl"}`. Responds when all gateways have confirmed the ban, or names those that
-/// have not.
+/// The body is `{"ttl"}`. Responds when the ban is saved and all gateways have confirmed it, or
+/// says what is missing.
 void put_ban(core&, const api_request&, const respond&);
 /// Responds in the same way.
 void delete_ban(core&, const api_request&, const respond&);

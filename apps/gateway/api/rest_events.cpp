@@ -24,11 +24,15 @@ http_reply problem_reply(const problem& why) {
   return error_reply(why.code == errc::too_large ? 413 : 400, to_string(why.code), why.message);
 }
 
-http_reply accepted_reply(const std::string& warning = {}) {
+http_reply accepted_reply(const std::string& warning) {
   json_writer out;
   out.open('{');
   if (!warning.empty()) out.member("warning", warning);
   return {202, out.close('}').take()};
+}
+
+relay::confirmation confirmation_response(const respond& to, const char* what) {
+  return [to, what](const auto& unconfirmed) { to(confirmation_reply(what, unconfirmed)); };
 }
 
 /// The events of a request, and the response for the time when they are published.
@@ -202,17 +206,19 @@ void send_realtime_event(core& c, const api_request& r, const respond& to) {
   publish(c, r.rights, read_realtime_single(c, r, r.parameters[0], r.parameters[1]), to);
 }
 
-relay::confirmation confirmation_response(const respond& to, const char* what) {
-  return [to, what](const std::vector<std::string>& unconfirmed) {
-    if (unconfirmed.empty()) return to(accepted_reply());
-    json_writer out;
-    out.open('{').key("unconfirmed").open('[');
+http_reply confirmation_reply(const char* what, const std::vector<std::string>& unconfirmed,
+                              bool is_unsaved) {
+  json_writer out;
+  out.open('{');
+  if (is_unsaved) out.member("unsaved", true);
+  if (!unconfirmed.empty()) {
+    out.key("unconfirmed").open('[');
     for (const auto& node : unconfirmed) out.value(node);
     out.close(']').member("warning",
                           std::string{"the gateways of these nodes have not confirmed the "} + what
                               + ": if they are still running, repeat the request");
-    to({202, out.close('}').take()});
-  };
+  }
+  return {202, out.close('}').take()};
 }
 
 problem check_names(const std::optional<std::string>& topic, const std::string& key) {

@@ -22,8 +22,9 @@ void send_realtime_event(core&, const api_request&, const respond&);
 /// Returns the topics of the messages for `send_realtime_events`.
 std::vector<named_topic> topics_in_batch(const api_request&);
 
-/// Returns a confirmation that responds, with the nodes that have not confirmed `what`.
-relay::confirmation confirmation_response(const respond&, const char* what);
+/// Returns the response that names the nodes which have not confirmed `what`.
+http_reply confirmation_reply(const char* what, const std::vector<std::string>& unconfirmed,
+                              bool is_unsaved = false);
 /// Checks the names in a removal or a ban, which may be spellings (json/names.hpp).
 /// Errors: bad_topic, bad_key. Thread-safety: any thread.
 problem check_names(const std::optional<std::string>& topic, const std::string& key);

@@ -1,5 +1,6 @@
-// Everything that the gateway's logic needs from outside: time, randomness, the tracker and the
-// other gateways. gateway/shell implements it with Asio and CAF, and sim/gateway on virtual time.
+// Everything that the gateway's logic needs from outside: time, randomness, the tracker, the other
+// gateways and the disk. gateway/shell implements it with Asio and CAF, and sim/gateway on virtual
+// time.
 //
 // No operation delivers its result before it returns. Thread-safety: the gateway's thread only.
 #pragma once
@@ -102,6 +103,23 @@ public:
   virtual std::size_t max_bytes() const noexcept = 0;
 };
 
+/// The file of the bans (ban_file.hpp). Only one operation runs at a time, and it may never end.
+class disk_port {
+public:
+  /// Gets why the operation has failed; empty if it has not.
+  using result = std::function<void(const std::string& error)>;
+
+  disk_port() = default;
+  disk_port(const disk_port&) = delete;
+  disk_port& operator=(const disk_port&) = delete;
+  virtual ~disk_port() = default;
+
+  /// Creates the file if necessary. The lines do not continue a torn one.
+  virtual void append(std::string lines, result) = 0;
+  /// Replaces the file as by `ban_file::compact`, or removes it if nothing is left.
+  virtual void compact(std::size_t max_bytes, millis now, result) = 0;
+};
+
 class environment {
 public:
   using task = std::function<void()>;
@@ -132,6 +150,7 @@ public:
 
   virtual tracker_port& presences() = 0;
   virtual peer_port& peers() = 0;
+  virtual disk_port& disk() = 0;
 };
 
 } // namespace rollcall::gateway

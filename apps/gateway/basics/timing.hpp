@@ -83,7 +83,7 @@ static_assert(max_client_backoff < moving_time, "a removal must hold until its u
 static_assert(long_start_wait < meeting_time,
               "a removal must be remembered while a gateway without peers keeps its clients");
 
-// -- bans (`ban_exchange`)
+// -- bans (`ban_exchange`, `ban_store`)
 
 /// Changes that a gateway has not acknowledged are sent at this interval.
 inline constexpr millis ban_round{1000};
@@ -91,6 +91,8 @@ inline constexpr millis ban_round{1000};
 inline constexpr millis max_ban_wait{5000};
 /// Expired records are forgotten at this interval, because each sweep looks at all records.
 inline constexpr millis ban_sweep{10'000};
+/// A ban waits as long for the disk as for the other gateways. A failed write is repeated after it.
+inline constexpr millis disk_timeout = confirmation_timeout;
 
 static_assert(3 * ban_round < max_ban_wait, "a starting gateway must outlast a few lost messages");
 static_assert(max_ban_wait < long_start_wait,

@@ -198,7 +198,8 @@ void engine::retire(bool draining) {
 }
 
 bool engine::waits_for_peers() const {
-  return others->has_unconfirmed() || leases->is_handing_over() || banning.has_unacknowledged();
+  return others->has_unconfirmed() || leases->is_handing_over() || banning.has_unacknowledged()
+         || banning.store().is_saving();
 }
 
 millis engine::max_stop_time() const {
@@ -209,6 +210,7 @@ void engine::say_bye() {
   handlers.abandon();
   access.abandon();
   leases->abandon();
+  banning.store().abandon();
   others->say_bye();
 }
 

@@ -68,7 +68,8 @@ struct engine : context {
   /// Asks all clients to reconnect, and hands the HTTP leases to another gateway. `draining`: the
   /// tracker keeps the presences visible until another node takes them over. Idempotent.
   void retire(bool draining);
-  /// Returns true while other gateways have yet to confirm events, leases or bans.
+  /// Returns true while other gateways have yet to confirm events, leases or bans, or the disk has
+  /// yet to take a ban.
   bool waits_for_peers() const;
   /// Returns for how long a stop may wait for the peers, one of which may hang.
   millis max_stop_time() const;

@@ -8,18 +8,42 @@
 
 namespace rollcall::gateway {
 
+bool ban_exchange::restore(std::istream& file) {
+  const auto contents = ban_file::read(file, context_.bans, context_.env.wall_time());
+  if (!contents) return false;
+  store_.on_restored(*contents);
+  has_announced_ = !context_.bans.empty();
+  on_list_changed();
+  return true;
+}
+
 void ban_exchange::submit(const std::string& topic, const std::string& key, millis ttl,
-                          relay::confirmation done) {
+                          confirmation done) {
   const auto record = context_.bans.successor(topic, key, ttl, context_.env.wall_time());
   const bool is_stored = take(record);
-  others_.send_ban(record, [this, is_stored, done = std::move(done)](const auto& silent) {
+  struct outcome {
+    confirmation done;
+    std::optional<std::vector<std::string>> unconfirmed{};
+    std::optional<bool> is_saved{};
+
+    void report_if_complete() const {
+      if (done && unconfirmed && is_saved) done(*unconfirmed, !*is_saved);
+    }
+  };
+  const auto result = std::make_shared<outcome>(outcome{std::move(done)});
+  store_.await([result, is_stored](bool is_saved) {
+    result->is_saved = is_saved && is_stored;
+    result->report_if_complete();
+  });
+  others_.send_ban(record, [this, is_stored, result](const auto& silent) {
     std::set<std::string> nodes{silent.begin(), silent.end()};
     if (!is_stored) nodes.insert(context_.env.presences().node_name());
     if (!nodes.empty()) ++context_.count.disconnects_unconfirmed;
     for (const auto& node : nodes)
       context_.warn("the gateway of node " + node
                     + " has not confirmed a change of the bans: check its link");
-    if (done) done({nodes.begin(), nodes.end()});
+    result->unconfirmed.emplace(nodes.begin(), nodes.end());
+    result->report_if_complete();
   });
 }
 
@@ -49,6 +73,7 @@ std::string ban_exchange::lack_of_room(const std::string& topic, const std::stri
 }
 
 void ban_exchange::on_list_changed() {
+  store_.on_list_changed();
   const bool has_some = !context_.bans.empty();
   if (std::exchange(has_announced_, has_some) != has_some)
     context_.env.peers().announce_bans(has_some);

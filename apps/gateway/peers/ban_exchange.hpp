@@ -1,4 +1,4 @@
-// Keeps the bans of all gateways equal.
+// Keeps the bans of all gateways equal, and passes each change to the `ban_store`.
 //
 // A new ban travels through the relay, which keeps it in order with the events and collects the
 // confirmations. The relay gives up on a gateway that stays away, so each gateway also sends each
@@ -8,6 +8,7 @@
 // Thread-safety: the gateway's thread only, except `lack_of_room`.
 #pragma once
 
+#include "gateway/peers/ban_store.hpp"
 #include "gateway/peers/relay.hpp"
 
 #include <cstdint>
@@ -23,15 +24,21 @@ namespace rollcall::gateway {
 class ban_exchange {
 public:
   using enforcer = std::function<void(const std::string& topic, const std::string& key)>;
+  using confirmation =
+      std::function<void(const std::vector<std::string>& unconfirmed, bool is_unsaved)>;
 
   /// `enforce` ends what a key has open in a topic, or with an empty topic anywhere.
   ban_exchange(context& c, relay& others, enforcer enforce)
       : context_(c), others_(others), enforce_(std::move(enforce)) {}
 
+  /// Takes the bans from their file, before the gateway starts. Returns false if `ban_file::read`
+  /// fails. It does not use the peers, so the caller must announce that the list is not empty.
+  [[nodiscard]] bool restore(std::istream& file);
   /// Bans a key on all gateways, or with a `ttl` of 0 lifts its ban. `done`, if given, gets the
-  /// nodes that have not confirmed it; they are logged in any case.
+  /// nodes that have not confirmed it, and whether this gateway has failed to save it. Both are
+  /// logged in any case.
   void submit(const std::string& topic, const std::string& key, millis ttl,
-              relay::confirmation done = nullptr);
+              confirmation done = nullptr);
   /// Merges a record, and enforces it. Returns false, and logs that, if the list has no room.
   bool take(const ban_record&);
   /// Returns false if the message is not about bans.
@@ -46,6 +53,8 @@ public:
   bool has_bans_of_ready_peer() const;
   /// Returns true while a linked peer may lack some of the list.
   bool has_unacknowledged() const;
+  ban_store& store() noexcept { return store_; }
+  const ban_store& store() const noexcept { return store_; }
   /// Returns why the list cannot take this ban; empty if it can. Thread-safety: any thread.
   std::string lack_of_room(const std::string& topic, const std::string& key) const;
 
@@ -64,6 +73,7 @@ private:
   context& context_;
   relay& others_;
   const enforcer enforce_;
+  ban_store store_{context_};
   std::map<std::string, peer> peers_; ///< by name
   std::set<std::string> complete_;    ///< the gateways whose lists have arrived during the start
   std::map<std::string, std::uint64_t> received_; ///< the revisions that the start has got so far

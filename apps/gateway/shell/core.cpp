@@ -1,5 +1,7 @@
 #include "gateway/shell/core.hpp"
 
+#include "actors/basics/access.hpp"
+#include "actors/directory/node_state.hpp"
 #include "gateway/auth/tokens.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
@@ -12,6 +14,7 @@
 
 #include <chrono>
 #include <fmt/format.h>
+#include <fstream>
 #include <random>
 #include <utility>
 
@@ -27,6 +30,14 @@ std::string random_digits(std::size_t digits) {
   return out;
 }
 
+std::string name_of_ban_file(const core& c) {
+  const auto name =
+      c.cluster ? actors::access::state_of(c.cluster)->cluster_name : cluster_options{}.cluster_name;
+  // Port 0 does not tell the gateways of two trackers apart, and those have different bans.
+  const auto& address = c.options.http;
+  return ban_file::name_of(name, address.ends_with(":0") ? address + " " + c.tracker.name() : address);
+}
+
 } // namespace
 
 core::core(gateway_options o, rollcall::tracker t, cluster_node c)
@@ -36,7 +47,8 @@ core::core(gateway_options o, rollcall::tracker t, cluster_node c)
       cluster(std::move(c)),
       proxies(options.trusted_proxies),
       changes(options.client.join_rate),
-      callers(options, [this](const task& x) { return call_handler("authorize", x); }) {
+      callers(options, [this](const task& x) { return call_handler("authorize", x); }),
+      disk_(find_state_directory(options.state_directory), name_of_ban_file(*this), remote_post()) {
   callers.warn = [this](const std::string& text) { warn_once(text); };
 }
 
@@ -47,6 +59,24 @@ core::~core() {
   // Waiting requests own connections, which must end before `io`.
   polls.reset();
   leases.reset();
+}
+
+problem core::restore_bans() {
+  const auto path = disk_.path().string();
+  std::error_code error;
+  if (!std::filesystem::exists(path, error)) {
+    // The default directory may be another user's, and most gateways never ban anybody.
+    if (error)
+      warn("no bans can be restored from " + path + ": " + error.message()
+           + ": give --state-directory a directory that the gateway can write to");
+    return {};
+  }
+  std::ifstream file{path};
+  const auto why = file ? "it is damaged, or of a later release"
+                        : std::generic_category().message(errno);
+  if (file && banning.restore(file)) return {};
+  return {errc::bad_option, "the bans in " + path + " cannot be read (" + why
+                                + "): correct that, or remove the file to start without them"};
 }
 
 std::chrono::milliseconds core::wall_time() const {

@@ -11,6 +11,7 @@
 #include "gateway/net/event_loop.hpp"
 #include "gateway/net/socket_scheduler.hpp"
 #include "gateway/shell/arrival_check.hpp"
+#include "gateway/shell/ban_disk.hpp"
 #include "gateway/shell/kept_answers.hpp"
 #include "gateway/shell/options.hpp"
 #include "gateway/transport/proxies.hpp"
@@ -43,6 +44,8 @@ struct core final : private environment, engine {
   core(gateway_options, rollcall::tracker, cluster_node);
   ~core() override;
 
+  /// Reads the file of the bans, if there is one. Errors: bad_option.
+  problem restore_bans();
   client_setup setup_for(credentials, serializer);
   std::chrono::seconds since_1970() const;
   /// Returns why the gateway cannot verify its provider's tokens yet; empty if it can.
@@ -98,7 +101,9 @@ private:
   std::optional<std::string> call_application(const task&) override;
   tracker_port& presences() override;
   peer_port& peers() override;
+  disk_port& disk() override { return disk_; }
 
+  ban_disk disk_;
   real_timer alarm_{io}; ///< for the earliest of all timers
   std::atomic<bool> has_state_{false}; ///< `caught_up`, for other threads
   std::atomic<bool> has_lost_actor_{false};

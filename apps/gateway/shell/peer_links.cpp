@@ -136,6 +136,10 @@ expected<std::unique_ptr<peer_links>> peer_links::start(caf::actor_system& syste
     return std::move(ref.error());
   if (auto ref = gateways->track(x->receiver_, starting_topic, e.name); !ref)
     return std::move(ref.error());
+  // Whoever meets this gateway must know at once that it has restored bans.
+  if (!e.bans.empty())
+    if (auto ref = gateways->track(x->receiver_, bans_topic, e.name); !ref)
+      return std::move(ref.error());
   if (auto ref = gateways->track(x->receiver_, meeting_topic, e.name,
                                  {{confirms_field, true}, {shows_field, true}, {bans_field, true}});
       !ref)

@@ -18,12 +18,16 @@ namespace {
 
 auto hold_reply(line_output& out, const json_writer& start) {
   const auto release = out.hold(json_writer{start}.close('}').take());
-  return [start, release](const std::vector<std::string>& unconfirmed) {
-    if (unconfirmed.empty()) return release();
+  return [start, release](const std::vector<std::string>& unconfirmed, bool is_unsaved) {
+    if (unconfirmed.empty() && !is_unsaved) return release();
     auto reply = start;
-    reply.key("unconfirmed").open('[');
-    for (const auto& node : unconfirmed) reply.value(node);
-    release(reply.close(']').close('}').take());
+    if (is_unsaved) reply.member("unsaved", true);
+    if (!unconfirmed.empty()) {
+      reply.key("unconfirmed").open('[');
+      for (const auto& node : unconfirmed) reply.value(node);
+      reply.close(']');
+    }
+    release(reply.close('}').take());
   };
 }
 

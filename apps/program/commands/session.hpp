@@ -32,8 +32,10 @@ refusal to_refusal(const caf::error&);
 refusal to_refusal(errc);
 
 /// Holds back the reply `ok` until the returned function is called, in any thread. Later commands
-/// run meanwhile. That function takes the nodes that have not confirmed the command.
-using defer_reply = std::function<std::function<void(const std::vector<std::string>&)>()>;
+/// run meanwhile. That function takes the nodes that have not confirmed the command, and whether a
+/// ban could not be saved.
+using defer_reply =
+    std::function<std::function<void(const std::vector<std::string>&, bool is_unsaved)>()>;
 
 /// Operations of one program, by name. Each returns why it is refused; without that the answer is
 /// written.

@@ -28,7 +28,7 @@ foreach(part IN LISTS parts)
                        SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js;SKIPPED: no Chromium;SKIPPED: no nginx;SKIPPED: no older program")
 endforeach()
 set_property(TEST gateway_restarts APPEND PROPERTY LABELS extended) # nginx and HAProxy
-set_property(TEST gateway_bans gateway_bad_start APPEND PROPERTY LABELS extended) # They wait for timeouts.
+set_property(TEST gateway_bans gateway_saved_bans gateway_bad_start APPEND PROPERTY LABELS extended) # They wait for timeouts.
 
 add_executable(gateway_application application.cpp) # The tests find it beside the CLI.
 target_link_libraries(gateway_application PRIVATE rollcall::gateway)

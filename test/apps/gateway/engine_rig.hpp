@@ -9,6 +9,7 @@
 #include "gateway/rooms/rooms.hpp"
 #include "gateway/sessions/session.hpp"
 #include "gateway/transport/long_poll.hpp"
+#include "sim/gateway/ban_file_model.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -28,7 +29,7 @@ inline void fail_once(bool& fails) {
   if (std::exchange(fails, false)) throw std::bad_alloc{};
 }
 
-class host final : private environment, private tracker_port, private peer_port {
+class host final : private environment, private tracker_port, private peer_port, private disk_port {
 public:
   /// `letter`: the name of the gateway consists of it.
   explicit host(char letter = 'a', const load_limits& capacity = {}, gateway_options options = {},
@@ -115,6 +116,11 @@ public:
   millis wall_clock{0}; ///< `advance` does not move it.
   std::vector<std::string> warnings;
   std::vector<peer_message> sent;
+  sim::gateways::ban_file_model file;
+  std::string disk_error; ///< Operations of the disk fail with it.
+  bool disk_hangs = false;
+  task hanging_operation;
+  std::size_t disk_operations = 0, appended_bytes = 0;
   std::deque<answer> unanswered; ///< tracks and updates
   std::vector<meta> updates;     ///< all that have reached the tracker
   std::size_t untracks = 0, announcements = 0;
@@ -147,6 +153,24 @@ private:
   }
   tracker_port& presences() override { return *this; }
   peer_port& peers() override { return *this; }
+  disk_port& disk() override { return *this; }
+
+  void use_disk(const task& operation, const result& done) {
+    ++disk_operations;
+    const auto run = [=, this] {
+      if (disk_error.empty()) operation();
+      done(disk_error);
+    };
+    if (!disk_hangs) return post(run);
+    hanging_operation = run;
+  }
+  void append(std::string lines, result done) override {
+    appended_bytes += lines.size();
+    use_disk([this, lines] { file.append(lines); }, done);
+  }
+  void compact(std::size_t max_bytes, millis at, result done) override {
+    use_disk([=, this] { file.compact(max_bytes, at); }, done);
+  }
 
   const std::string& node_name() const override { return node_; }
   bool is_running() const noexcept override { return has_tracker; }

@@ -2,8 +2,9 @@
 import { spawn } from "node:child_process"
 import { createHmac, sign } from "node:crypto"
 import { createSocket } from "node:dgram"
-import { readFileSync, readdirSync } from "node:fs"
+import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs"
 import { createServer } from "node:net"
+import { tmpdir } from "node:os"
 import { createInterface } from "node:readline"
 import { once } from "node:events"
 import { Socket, Presence, LongPoll } from "phoenix"
@@ -55,12 +56,19 @@ async function ownPorts(command, args) {
   return result
 }
 
+// Returns a path at which a gateway can create its state directory.
+const states = mkdtempSync(tmpdir() + "/rollcall-state-")
+process.on("exit", () => rmSync(states, { recursive: true, force: true, maxRetries: 3 }))
+let statesTaken = 0
+export const newStateDirectory = () => `${states}/${++statesTaken}`
+process.env.STATE_DIRECTORY = newStateDirectory() // for programs that a test starts by itself
+
 // A `rollcall gateway` or `rollcall node` process. `ask` sends an operation and returns its answer.
 export class Program {
-  static async start(args, { command = "gateway", executable = process.env.ROLLCALL, onOutput } = {}) {
+  static async start(args, { command = "gateway", executable = process.env.ROLLCALL, onOutput, variables } = {}) {
     const program = new Program()
     program.args = args
-    const env = { ...process.env } // as it is at the call
+    const env = { ...process.env, STATE_DIRECTORY: newStateDirectory(), ...variables } // as it is at the call
     const ports = await ownPorts(command, args)
     program.child = spawn(executable, [command, ...ports, ...args], { env, stdio: ["pipe", "pipe", "pipe"] })
     program.log = ""

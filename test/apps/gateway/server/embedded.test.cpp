@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cstdlib>
 #include <fcntl.h>
+#include <filesystem>
 #include <future>
 #include <mutex>
 #include <string>
@@ -375,6 +376,8 @@ TEST_CASE_METHOD(host_program, "embedded: the gateway's actors ignore stray mess
 TEST_CASE_METHOD(host_program, "embedded: a ban closes her channel, and holds until it is lifted",
                  "[gateway]") {
   using namespace std::chrono_literals;
+  options.state_directory = std::filesystem::temp_directory_path() / "rollcall-state-XXXXXX";
+  REQUIRE(::mkdtemp(options.state_directory.data()) != nullptr);
   const auto& where = start();
   const auto joins = [](const std::string& at, const char* result) {
     page tab(at, "");
@@ -398,6 +401,11 @@ TEST_CASE_METHOD(host_program, "embedded: a ban closes her channel, and holds un
   CHECK(rollcall::code_of(server->unban("")) == rollcall::errc::bad_key);
   server->stop();
   CHECK(rollcall::code_of(server->ban("ada", 1h)) == rollcall::errc::shutting_down);
+  server.reset();
+  start(); // The stop has waited for the file.
+  CHECK(server->metrics().find("\nrollcall_gateway_bans 1\n") != std::string::npos);
+  server.reset();
+  std::filesystem::remove_all(options.state_directory);
 }
 
 TEST_CASE_METHOD(host_program, "embedded: keys and topics that are not UTF-8 stay different",

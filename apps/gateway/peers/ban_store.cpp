@@ -1,0 +1,124 @@
+#include "gateway/peers/ban_store.hpp"
+
+#include "gateway/basics/timing.hpp"
+
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+constexpr const char* disk_hangs = "the disk has not responded within 5 s";
+
+} // namespace
+
+void ban_store::on_restored(const ban_file::contents& x) {
+  saved_ = context_.bans.revision();
+  file_memory_ = x.memory;
+  has_damage_ = x.damaged_lines != 0;
+  if (has_damage_)
+    context_.warn("the file of the bans has " + std::to_string(x.damaged_lines)
+                  + " damaged lines, as after a crash during a write: repeat any ban or lift that "
+                    "got no response");
+}
+
+void ban_store::on_list_changed() {
+  if (is_due_) return;
+  context_.env.post([this] {
+    is_due_ = false;
+    write();
+  });
+  is_due_ = true;
+}
+
+void ban_store::await(receiver done) {
+  if (saved_ == context_.bans.revision()) return done(true);
+  waiters_.push_back(
+      {context_.bans.revision(), context_.env.now() + timing::disk_timeout, std::move(done)});
+  notify(context_.env.now());
+  on_list_changed(); // An earlier write may have failed.
+}
+
+void ban_store::abandon() {
+  if (is_saving()) report("the gateway has stopped before the disk has responded");
+  notify(instant::max());
+}
+
+bool ban_store::is_bloated() const noexcept {
+  constexpr std::size_t slack = 16 * load_limits::kib; // A short list is not rewritten at each ban.
+  const auto needed = context_.bans.memory();
+  return has_damage_ || file_memory_ > (needed == 0 ? 0 : 2 * needed + slack);
+}
+
+void ban_store::write() {
+  if (is_busy_) return;
+  if (is_bloated())
+    compact();
+  else if (saved_ < context_.bans.revision())
+    append();
+}
+
+void ban_store::append() {
+  // A disk that has failed is tried with one record, so that each ban costs little.
+  const std::size_t max_bytes = error_.empty() ? 512 * load_limits::kib : 0;
+  const auto changes = context_.bans.changes_after(saved_, max_bytes);
+  std::size_t memory = 0;
+  for (const auto& x : changes.records) memory += x.memory();
+  const auto conclude = [this, memory, revision = changes.revision](bool has_succeeded) {
+    if (has_succeeded) {
+      saved_ = revision;
+      file_memory_ += memory;
+      write();
+    } else {
+      disk_timer_.set(context_.env.now() + timing::disk_timeout, [this] { write(); });
+    }
+    notify(has_succeeded ? context_.env.now() : instant::max());
+  };
+  if (changes.records.empty()) return conclude(true); // They have expired.
+  context_.env.disk().append(ban_file::lines_of(changes.records), begin_operation(conclude));
+  is_busy_ = true;
+}
+
+void ban_store::compact() {
+  // After a failure, it is tried again when the file has grown as much again.
+  const auto conclude = [this, memory = context_.bans.memory()](bool /*has_succeeded*/) {
+    file_memory_ = memory;
+    has_damage_ = false;
+    write();
+  };
+  context_.env.disk().compact(context_.capacity.bans, context_.env.wall_time(),
+                              begin_operation(conclude));
+  is_busy_ = true;
+}
+
+disk_port::result ban_store::begin_operation(std::function<void(bool)> conclude) {
+  disk_timer_.set(context_.env.now() + timing::disk_timeout,
+                  [this] { report(disk_hangs); });
+  return [this, conclude = std::move(conclude)](const std::string& error) {
+    is_busy_ = false;
+    disk_timer_.cancel();
+    report(error);
+    conclude(error.empty());
+  };
+}
+
+void ban_store::report(const std::string& error) {
+  if (std::exchange(error_, error) == error || error.empty()) return;
+  context_.warn("the bans cannot be saved, so a restart of all gateways would lose the newest ones: "
+                + error + ": give --state-directory a directory that the gateway can write to");
+}
+
+void ban_store::notify(instant overdue) {
+  while (!waiters_.empty()
+         && (waiters_.front().revision <= saved_ || waiters_.front().deadline <= overdue)) {
+    const auto first = std::move(waiters_.front());
+    waiters_.pop_front();
+    if (first.revision > saved_ && error_.empty()) report(disk_hangs);
+    first.done(first.revision <= saved_);
+  }
+  if (waiters_.empty()) return deadline_.cancel();
+  if (!deadline_.pending())
+    deadline_.set(waiters_.front().deadline, [this] { notify(context_.env.now()); });
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,150 @@
+#include "gateway/shell/ban_disk.hpp"
+
+#include "base/descriptor.hpp"
+#include "gateway/basics/ban_file.hpp"
+
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/post.hpp>
+
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <fcntl.h>
+#include <fstream>
+#include <stdexcept>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <system_error>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+void require_of_disk(bool has_succeeded, const fs::path& path) {
+  if (!has_succeeded) throw std::system_error{errno, std::generic_category(), path.string()};
+}
+
+/// Creates the directory if necessary. The lock lasts as long as the result.
+descriptor lock_directory(const fs::path& path) {
+  std::error_code error;
+  if (fs::create_directories(path, error)) fs::permissions(path, fs::perms::owner_all, error);
+  if (error) throw std::system_error{error, path.string()};
+  descriptor directory{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  require_of_disk(static_cast<bool>(directory), path);
+  static_cast<void>(::flock(directory.get(), LOCK_EX)); // A volume without locks is no obstacle.
+  return directory;
+}
+
+void write_durably(const descriptor& file, std::string_view bytes, const fs::path& path) {
+  while (!bytes.empty()) {
+    const auto written = ::write(file.get(), bytes.data(), bytes.size());
+    require_of_disk(written >= 0, path);
+    bytes.remove_prefix(static_cast<std::size_t>(written));
+  }
+  require_of_disk(::fsync(file.get()) == 0, path);
+}
+
+/// After a crash, the path has either the old file or the whole new one.
+void replace_ban_file(const descriptor& directory, const fs::path& path, const std::string& lines) {
+  const auto draft = path.string() + ".new";
+  ::unlink(draft.c_str());
+  const descriptor file{
+      ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR)};
+  require_of_disk(static_cast<bool>(file), path);
+  write_durably(file, std::string{ban_file::header} + lines, path);
+  require_of_disk(::rename(draft.c_str(), path.c_str()) == 0, path);
+  static_cast<void>(::fsync(directory.get())); // Some file systems cannot do that.
+}
+
+void append_to_ban_file(const fs::path& path, const std::string& lines) {
+  const auto directory = lock_directory(path.parent_path());
+  const descriptor file{::open(path.c_str(), O_RDWR | O_APPEND | O_CLOEXEC)};
+  require_of_disk(file || errno == ENOENT, path);
+  const auto size = file ? ::lseek(file.get(), 0, SEEK_END) : 0;
+  if (size == 0) return replace_ban_file(directory, path, lines);
+  char last = 0;
+  require_of_disk(::pread(file.get(), &last, 1, size - 1) == 1, path);
+  write_durably(file, last == '\n' ? lines : "\n" + lines, path);
+}
+
+void compact_ban_file(const fs::path& path, std::size_t max_bytes, millis now) {
+  const auto directory = lock_directory(path.parent_path());
+  std::ifstream file{path};
+  if (!file) return require_of_disk(errno == ENOENT, path);
+  const auto lines = ban_file::compact(file, max_bytes, now);
+  if (!lines) throw std::runtime_error{path.string() + " cannot be read as a file of bans"};
+  if (lines->empty()) return require_of_disk(::unlink(path.c_str()) == 0, path);
+  replace_ban_file(directory, path, *lines);
+}
+
+} // namespace
+
+fs::path find_state_directory(const std::string& option) {
+  const auto variable = [](const char* name) -> std::string {
+    const char* value = std::getenv(name); // NOLINT(concurrency-mt-unsafe): nothing here sets one
+    return value == nullptr ? "" : value;
+  };
+  const auto of_systemd = variable("STATE_DIRECTORY"); // It may be a list.
+  fs::path path = option.empty() ? of_systemd.substr(0, of_systemd.find(':')) : option;
+  if (const fs::path xdg = variable("XDG_STATE_HOME"); path.empty() && xdg.is_absolute())
+    path = xdg / "rollcall";
+  if (const fs::path home = variable("HOME"); path.empty() && !home.empty())
+    path = home / ".local/state/rollcall";
+  std::error_code ignored;
+  return path.empty() ? path : fs::absolute(path, ignored); // The program may change its directory.
+}
+
+ban_disk::ban_disk(const fs::path& directory, const std::string& name,
+                   std::function<void(environment::task)> post)
+    : path_(directory.empty() ? directory : directory / name), post_(std::move(post)) {}
+
+ban_disk::~ban_disk() {
+  if (!thread_.joinable()) return;
+  worker_->operations.stop();
+  worker_->is_busy ? thread_.detach() : thread_.join();
+}
+
+void ban_disk::append(std::string lines, result done) {
+  run([path = path_, lines = std::move(lines)] { append_to_ban_file(path, lines); },
+      std::move(done));
+}
+
+void ban_disk::compact(std::size_t max_bytes, millis now, result done) {
+  run([path = path_, max_bytes, now] { compact_ban_file(path, max_bytes, now); }, std::move(done));
+}
+
+void ban_disk::run(std::function<void()> operation, result done) {
+  const auto report = [post = post_, done = std::move(done)](const std::string& error) {
+    post([done, error] { done(error); });
+  };
+  if (path_.empty()) return report("none of STATE_DIRECTORY, XDG_STATE_HOME and HOME is set");
+  if (!thread_.joinable()) try {
+      worker_ = std::make_shared<worker>();
+      thread_ = std::thread{[own = worker_] {
+        // No call is then interrupted, and a limit on the file size does not end the process.
+        sigset_t all;
+        sigfillset(&all);
+        pthread_sigmask(SIG_BLOCK, &all, nullptr);
+        const auto until_stopped = boost::asio::make_work_guard(own->operations);
+        own->operations.run();
+      }};
+    } catch (const std::runtime_error& x) {
+      return report(std::string{"no thread can be started to write them ("} + x.what() + ")");
+    }
+  worker_->is_busy = true;
+  boost::asio::post(worker_->operations, [&own = *worker_, work = std::move(operation), report] {
+    std::string error;
+    try {
+      work();
+    } catch (const std::exception& x) {
+      error = x.what();
+    }
+    own.is_busy = false;
+    report(error);
+  });
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,53 @@
+// The file of the bans on a real disk. A thread writes it, which starts at the first operation.
+//
+// Gateways may share a file, as two with port 0 do. So each operation locks the directory, and
+// opens the file anew.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/basics/environment.hpp"
+
+#include <boost/asio/io_context.hpp>
+
+#include <atomic>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <thread>
+
+namespace rollcall::gateway {
+
+/// Returns the directory for `gateway_options::state_directory`; empty if there is none.
+std::filesystem::path find_state_directory(const std::string& option);
+
+class ban_disk final : public disk_port {
+public:
+  /// `post` brings the results into the gateway's thread. Without a directory, each write fails.
+  ban_disk(const std::filesystem::path& directory, const std::string& name,
+           std::function<void(environment::task)> post);
+  /// It does not wait for a disk that hangs.
+  ~ban_disk() override;
+
+  /// Returns the path of the file; empty without a directory.
+  const std::filesystem::path& path() const noexcept { return path_; }
+  void append(std::string lines, result) override;
+  void compact(std::size_t max_bytes, millis now, result) override;
+
+private:
+  /// The thread may outlive this object.
+  struct worker {
+    boost::asio::io_context operations{1};
+    std::atomic<bool> is_busy{false};
+  };
+
+  /// The operation reports a failure by an exception.
+  void run(std::function<void()> operation, result);
+
+  const std::filesystem::path path_;
+  const std::function<void(environment::task)> post_;
+  std::shared_ptr<worker> worker_;
+  std::thread thread_;
+};
+
+} // namespace rollcall::gateway

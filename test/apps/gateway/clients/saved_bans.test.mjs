@@ -1,0 +1,146 @@
+// Bans survive the restart of all gateways, in a file that each of them writes.
+import test from "node:test"
+import assert from "node:assert/strict"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { Program, freePort, member, newStateDirectory, until } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
+
+// Returns a function that starts a gateway, each time with the same address and directory.
+async function restartable(t, args = []) {
+  const directory = newStateDirectory()
+  const defaults = [["--name", "a"], ["--http", `127.0.0.1:${await freePort()}`]].filter(([name]) => !args.includes(name)).flat()
+  const start = async (...more) => {
+    const x = await Program.start([...defaults, "--state-directory", directory, ...args, ...more])
+    t.after(() => x.kill())
+    return x
+  }
+  return Object.assign(start, { directory, file: () => `${directory}/${readdirSync(directory)[0]}` })
+}
+
+const send = async (at, method, key, body) => (await fetch(`${at.url}/api/bans/${key}`, { method, body })).json()
+const ban = (at, key, ttl = "1h") => send(at, "PUT", key, JSON.stringify({ ttl }))
+const listOf = async at => (await (await fetch(at.url + "/api/bans?limit=10000")).json()).bans
+const banned = async at => (await listOf(at)).map(x => x.key).join()
+
+test("bans and lifts survive kill -9, and a torn record loses only itself", async t => {
+  const start = await restartable(t)
+  let a = await start()
+  await member(a, "room", "bob")
+  await a.kill("SIGTERM")
+  assert.ok(!existsSync(start.directory), "nothing is written without bans")
+  a = await start()
+  for (const key of ["ada", "bob"]) assert.deepEqual(await ban(a, key), {})
+  assert.equal((await a.ask("unban", { key: "bob" })).unsaved, undefined)
+  const before = await listOf(a)
+  await a.kill()
+  assert.deepEqual([start.directory, start.file()].map(x => statSync(x).mode & 0o777), [0o700, 0o600])
+  appendFileSync(start.file(), '{"key":"torn')
+  a = await start()
+  assert.deepEqual(await listOf(a), before)
+  await until(() => /1 damaged line/.test(a.log), "the warning")
+  appendFileSync(start.file(), '{"key":"torn')
+  await ban(a, "eve")
+  await a.kill()
+  assert.equal(await banned(await start()), "ada,eve")
+})
+
+test("a gateway saves the bans of its peers, and brings back none that was lifted while it was down", async t => {
+  const listen = `127.0.0.1:${await freePort()}`
+  const startA = await restartable(t, ["--listen", listen]), startB = await restartable(t, ["--name", "b"])
+  let a = await startA(), b = await startB("--seed", listen)
+  await listOf(b) // It is ready.
+  for (const key of ["ada", "bob"]) await ban(a, key)
+  await b.stop()
+  await send(a, "DELETE", "ada")
+  await a.kill()
+  b = await startB()
+  assert.equal(await banned(b), "ada,bob")
+  await ban(b, "eve")
+  a = await startA("--seed", b.ready.listen)
+  assert.equal(await banned(a), "bob,eve")
+  await until(async () => await banned(b) === "bob,eve", "the lift")
+})
+
+test("a ban that cannot be saved holds, and is saved once the directory works", async t => {
+  const start = await restartable(t), a = await start()
+  writeFileSync(start.directory, "")
+  assert.deepEqual(await ban(a, "ada"), { unsaved: true })
+  assert.equal((await a.ask("ban", { key: "bob", ttl: "1h" })).unsaved, true)
+  assert.equal(await banned(a), "ada,bob")
+  await until(() => a.log.includes(start.directory + ": Not a directory"), "the cause")
+  rmSync(start.directory)
+  assert.deepEqual(await ban(a, "eve"), {})
+  await a.kill()
+  assert.equal(await banned(await start()), "ada,bob,eve")
+})
+
+test("a disk that hangs delays only the response to a ban, and not the exit", async t => {
+  const start = await restartable(t), a = await start()
+  mkdirSync(start.directory)
+  const lock = spawn("flock", [start.directory, "sh", "-c", "echo locked; exec cat"])
+  t.after(() => lock.stdin.end())
+  await once(lock.stdout, "data")
+  const response = ban(a, "ada")
+  await until(async () => await banned(a) === "ada", "the ban")
+  await member(a, "room", "bob")
+  assert.deepEqual(await response, { unsaved: true })
+  await until(() => /disk has not responded/.test(a.log), "the cause")
+  await a.stop()
+  assert.equal(a.child.exitCode, 0)
+})
+
+test("the directory comes from the environment, with a file for each cluster and address", async t => {
+  const root = newStateDirectory()
+  const all = { STATE_DIRECTORY: `${root}/unit:${root}/second`, XDG_STATE_HOME: root + "/xdg", HOME: root + "/home" }
+  const banWith = async (variables, ...args) => {
+    const a = await Program.start(["--name", "a", ...args], { variables })
+    t.after(() => a.kill())
+    assert.equal(await banned(a), "")
+    return ban(a, "ada").finally(() => a.kill())
+  }
+  for (const [variable, directory] of Object.entries({ STATE_DIRECTORY: "unit", XDG_STATE_HOME: "xdg/rollcall", HOME: "home/.local/state/rollcall" })) {
+    await banWith(all)
+    assert.equal(readdirSync(`${root}/${directory}`).length, 1)
+    all[variable] = ""
+  }
+  assert.deepEqual(await banWith(all), { unsaved: true })
+  for (const args of [[], ["--cluster-name", "../other"], ["--tracker", "other"]])
+    await banWith({ STATE_DIRECTORY: root + "/unit" }, "--http", "127.0.0.1:0", ...args)
+  assert.equal(readdirSync(root + "/unit").length, 4)
+})
+
+test("gateways that share a file keep each other's bans when they rewrite it", async t => {
+  const start = await restartable(t, ["--http", "127.0.0.1:0"]), a = await start(), b = await start()
+  await ban(b, "bob")
+  for (let i = 0; i < 200; ++i) await a.ask("ban", { key: "ada", ttl: "1h" })
+  assert.ok(readFileSync(start.file(), "utf8").split("\n").length < 100)
+  assert.equal(await banned(await start()), "ada,bob")
+})
+
+test("the sample of version 1 opens, and a file of another version is left alone", async t => {
+  const start = await restartable(t, ["--http", "127.0.0.1:0"])
+  cpSync(process.env.ROLLCALL_DOCS + "/../test/data/bans-v1", start.directory, { recursive: true })
+  assert.deepEqual(await listOf(await start()), [
+    { key: "ada", topic: null, expires: 4102444800000 },
+    { key: "bob", topic: "room:1", expires: 4102444800000 },
+    { key: 'm\uFFFDfcller "zoë"', topic: "a\nb", expires: 4102441260000 },
+  ])
+  writeFileSync(start.file(), '{"rollcall_bans":2}\n')
+  await assert.rejects(start(), /cannot be read \(it is damaged, or of a later release\)/)
+  assert.equal(readFileSync(start.file(), "utf8"), '{"rollcall_bans":2}\n')
+})
+
+test("10,000 bans are saved", async t => {
+  const start = await restartable(t), a = await start()
+  const cpuSeconds = () => readFileSync(`/proc/${a.child.pid}/stat`, "utf8").split(" ").slice(13, 15).reduce((sum, x) => sum + Number(x), 0) / 100
+  const before = cpuSeconds()
+  const replies = await Promise.all(Array.from({ length: 10_000 }, (_, i) => a.ask("ban", { key: "user" + i, ttl: "1h" })))
+  t.diagnostic(`10,000 bans took ${(cpuSeconds() - before).toFixed(2)} s of CPU time`)
+  assert.ok(replies.every(x => x.ok && !x.unsaved))
+  await a.kill()
+  assert.equal((await listOf(await start())).length, 10_000)
+})

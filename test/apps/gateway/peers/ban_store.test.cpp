@@ -1,0 +1,145 @@
+#include "test/apps/gateway/engine_rig.hpp"
+#include "test/catch.hpp"
+
+#include <sstream>
+
+namespace rig {
+
+struct gateway_with_file {
+  void ban(const std::string& key, millis ttl = 1h) {
+    a.logic->banning.submit({}, key, ttl, [this](const auto&, bool is_unsaved) {
+      responses += is_unsaved ? "unsaved " : "saved ";
+    });
+    a.settle();
+  }
+  static void restore(host& x, const std::string& bytes) {
+    x.file.bytes = bytes;
+    std::istringstream file{bytes};
+    REQUIRE(x.logic->banning.restore(file));
+    x.settle();
+  }
+  /// Returns the keys that are banned after a restart.
+  std::string restored() const {
+    host next;
+    next.wall_clock = a.wall_clock;
+    restore(next, a.file.bytes);
+    std::string keys;
+    for (const auto& x : next.logic->bans.in_force({}, 100, a.wall_clock)) keys += x.key + " ";
+    return keys;
+  }
+
+  host a;
+  std::string responses;
+};
+
+TEST_CASE_METHOD(gateway_with_file, "ban store: nothing is written without a change") {
+  a.advance(1h);
+  CHECK(a.disk_operations == 0);
+  ban("ada");
+  host next;
+  restore(next, a.file.bytes);
+  next.advance(1min);
+  CHECK(next.disk_operations == 0);
+  CHECK(next.logic->is_banned({}, "ada"));
+}
+
+TEST_CASE_METHOD(gateway_with_file, "ban store: the response follows the write, or comes after 5 s") {
+  a.disk_hangs = true;
+  ban("ada");
+  CHECK(a.logic->is_banned({}, "ada"));
+  CHECK(a.logic->waits_for_peers());
+  a.advance(4999ms);
+  ban("bob");
+  ban("eve");
+  CHECK(responses.empty());
+  a.advance(1ms);
+  CHECK(responses == "unsaved ");
+  CHECK_THAT(a.warnings.at(0), ContainsSubstring("the disk has not responded"));
+  CHECK_FALSE(a.logic->waits_for_peers());
+  a.disk_hangs = false;
+  a.hanging_operation();
+  a.settle();
+  CHECK(responses == "unsaved saved saved ");
+  CHECK(a.disk_operations == 2);
+  CHECK(restored() == "ada bob eve ");
+}
+
+TEST_CASE_METHOD(gateway_with_file, "ban store: a failed write is logged once, and repeated") {
+  a.disk_error = "No space left on device";
+  for (const auto* key : {"ada", "bob", "eve"}) ban(key);
+  CHECK(responses == "unsaved unsaved unsaved ");
+  CHECK(a.appended_bytes == 3 * ban_file::lines_of({{"ada", "", 0s, 1h, 1h}}).size());
+  REQUIRE(a.warnings.size() == 1);
+  CHECK_THAT(a.warnings[0], ContainsSubstring(a.disk_error));
+  a.disk_error.clear();
+  SECTION("by itself") { a.advance(5s); }
+  SECTION("at the next ban") {
+    ban("ada");
+    CHECK(responses.ends_with(" saved "));
+  }
+  CHECK(restored() == "ada bob eve ");
+}
+
+TEST_CASE_METHOD(gateway_with_file, "ban store: a torn last record loses only itself") {
+  ban("ada");
+  const auto intact = a.file.bytes;
+  ban("bob");
+  const auto whole = a.file.bytes;
+  for (auto size = intact.size() + 1; size + 1 < whole.size(); ++size) {
+    gateway_with_file next;
+    restore(next.a, whole.substr(0, size));
+    CHECK(next.a.warnings.size() == 1);
+    CHECK(next.a.file.bytes == intact);
+    next.ban("eve");
+    CHECK(next.restored() == "ada eve ");
+  }
+}
+
+TEST_CASE_METHOD(gateway_with_file, "ban store: the file shrinks with the list, and goes with it") {
+  const auto lines = [this] { return std::ranges::count(a.file.bytes, '\n'); };
+  for (int i = 0; i < 1000; ++i) ban("ada", 2h);
+  CHECK(lines() < 100);
+  CHECK(a.disk_operations < 1050);
+  for (int i = 0; i < 1000; ++i) ban("user" + std::to_string(i));
+  for (const auto left : {2, 0}) {
+    a.wall_clock += 1h;
+    a.advance(timing::ban_sweep);
+    CHECK(lines() == left);
+  }
+}
+
+TEST_CASE_METHOD(gateway_with_file, "ban store: a gateway that has missed a lift brings no ban back") {
+  host b{'b'};
+  const auto link = [](host& x, host& y) {
+    x.meet(y);
+    y.meet(x);
+    for (int i = 0; i < 5; ++i) {
+      x.deliver_to(y);
+      y.deliver_to(x);
+    }
+  };
+  ban("ada");
+  link(a, b);
+  ban("ada", 0s); // b is down.
+  host next_a{'c'}, next_b{'d'};
+  next_a.wall_clock = next_b.wall_clock = 59min;
+  a.file.compact(a.logic->capacity.bans, 59min);
+  restore(next_a, a.file.bytes);
+  restore(next_b, b.file.bytes);
+  REQUIRE(next_b.logic->is_banned({}, "ada"));
+  link(next_a, next_b);
+  for (auto* x : {&next_a, &next_b}) CHECK_FALSE(x->logic->is_banned({}, "ada"));
+}
+
+TEST_CASE("ban store: any name is restored, and a file of another version is not") {
+  host a, next, later;
+  const std::string key{"a\"\n\\\0\xFF", 6};
+  a.logic->banning.submit("\r\xFE", key, 1h);
+  a.settle();
+  gateway_with_file::restore(next, a.file.bytes);
+  CHECK(next.logic->is_banned("\r\xFE", key));
+  std::istringstream file{"{\"rollcall_bans\":2}\n"};
+  CHECK_FALSE(later.logic->banning.restore(file));
+}
+
+} // namespace rig
