@@ -3,6 +3,8 @@
 #include "base/safe_text.hpp"
 
 #include <algorithm>
+#include <atomic>
+#include <memory>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -32,10 +34,23 @@ void application::ask(handler which, const request& what, asker who, way_in way,
 
   // The application may use the answer in any thread, and after the gateway's end.
   const auto post = context_.env.remote_post();
-  auto conclude = [this, post, number](answer::outcome how) {
-    post([this, number, how = std::move(how)] { on_answer(number, how); });
+  // Only an event that the client could not send itself has this flag, which `broadcast` sets.
+  const auto has_spoken =
+      is_event && !may_be_heard ? std::make_shared<std::atomic<bool>>(false) : nullptr;
+  auto conclude = [this, post, number, has_spoken](answer::outcome how) {
+    post([this, number, has_spoken, how = std::move(how)] {
+      const bool is_denied = has_spoken && *has_spoken;
+      on_answer(number, is_denied ? answer::outcome{kind::refused, {}, "unauthorized", {}} : how);
+    });
   };
-  auto tell = [this, post, topic = what.topic](std::string event, meta payload) {
+  auto tell = [this, post, has_spoken, topic = what.topic](std::string event, meta payload) {
+    if (has_spoken) {
+      *has_spoken = true;
+      return post([this] {
+        context_.warn_once("`answer::broadcast` has sent nothing, because the client lacks the "
+                           "permission broadcast: grant that, or call `server::broadcast`");
+      });
+    }
     post([this, topic, event = std::move(event), payload = std::move(payload)] {
       broadcast(topic, event, payload);
     });

@@ -45,6 +45,22 @@ TEST_CASE_METHOD(slow_application, "handlers: an event without an answer is reje
   CHECK(bob.count(R"("missed":1)") == 1);
 }
 
+TEST_CASE_METHOD(slow_application, "handlers: a client that may only read is not broadcast") {
+  const bool may_broadcast = GENERATE(false, true);
+  grant rights;
+  rights.topics = {{"room", may_broadcast ? right::read | right::broadcast : 0U | right::read}};
+  browser eve{a, {.asks_events = true}, rights}, bob{a};
+  for (auto* x : {&eve, &bob}) x->join("room");
+  eve.push("room", "say");
+  const bool answers_first = GENERATE(false, true);
+  if (answers_first) asked.at(0).ok();
+  asked.at(0).broadcast("said", {});
+  asked.at(0).ok();
+  a.advance(1s);
+  CHECK(bob.frames.size() == (may_broadcast ? 1 : 0));
+  CHECK(eve.count("unauthorized") == (may_broadcast ? 0 : 1));
+}
+
 TEST_CASE_METHOD(slow_application,
                  "handlers: a stop that gives up on an event tells the listeners") {
   host b{'b'};
