@@ -85,6 +85,8 @@ event_or_error read_posted(core& c, const api_request& r, const std::string& top
     if (const auto why = check_event(c.options, topic, event, payload, false))
       return why->unauthorized ? error_reply(403, "unauthorized", why->message)
                                : error_reply(400, "bad_frame", why->message);
+    if (const auto honest = without_sender(payload))
+      return read_posted(c, r, topic, event, *honest);
   }
   posted_event result{std::get<backend_event>(std::move(x))};
   if (!c.access.asks_events(r.rights)) return result;

@@ -33,6 +33,7 @@ void channel_events::send(frame& f, channel_dialect dialect, const topic_access&
   if (!trim(f.payload_text).starts_with('{'))
     return refuse(out, f, "bad_payload", refused::what::payload, not_an_object);
   if (!may_send(f, dialect, out)) return;
+  if (auto honest = without_sender(f.payload_text)) f.payload_text = *std::move(honest);
   if (shared_.setup.gate != nullptr && !shared_.setup.gate->admits_event(f.topic, f.bytes, usage_))
     return reply(out, f, false,
                  R"({"reason":"overloaded","message":"the event was not sent: send fewer"})");

@@ -11,6 +11,29 @@ import { exitAfterTests } from "./network.mjs"
 
 exitAfterTests()
 
+test("without --event-sender, nobody but the backend can name a sender", async t => {
+  const secret = "0123456789abcdef".repeat(2), topic = "realtime:room", forged = '"phx_sender":{"backend":true}'
+  const a = await gateway("--jwt-secret-file", file(secret))
+  t.after(() => a.stop())
+  const tokenOf = (sub, ...more) => token({ sub, topics: { "*": ["read", "broadcast", ...more] } }, { secret })
+  const [ada, eve] = await Promise.all(["ada", "eve"].map(x => raw(a, { path: "/socket/websocket?vsn=2.0.0&token=" + tokenOf(x) })))
+  for (const x of [ada, eve]) {
+    x.say("1", "1", topic, "phx_join", { track: false })
+    await x.reply("1")
+  }
+  const post = (path, body, jwt = tokenOf("eve")) => fetch(`${a.url}/api/${path}`, { method: "POST", body, headers: { authorization: "Bearer " + jwt } })
+  const payloads = new Map([[`{${forged}}`, {}], [`{"n":1, ${forged.replace("_", "\\u005f")} ,${forged},"x":{${forged}}}`, { n: 1, x: JSON.parse(`{${forged}}`) }],
+    [`{"payload": {${forged},"n":2}}`, { payload: { n: 2 } }]])
+  for (const text of payloads.keys()) eve.send(`["1","2","${topic}","said",${text}]`)
+  await until(() => named(ada, "said").length === payloads.size, "her events")
+  for (const text of payloads.keys()) await post(`topics/${topic}/events`, `{"event":"said","payload":${text}}`)
+  await post("broadcast/room/events/said", `{${forged}}`)
+  await post(`topics/${topic}/events`, `{"event":"last","payload":{${forged}}}`, tokenOf("app", "backend"))
+  assert.deepEqual((await ada.hear("last"))[4], { phx_sender: { backend: true } })
+  assert.deepEqual(named(ada, "said"), [...payloads.values(), ...payloads.values()])
+  assert.deepEqual(named(ada, "broadcast")[0].payload, {})
+})
+
 const run = promisify(execFile)
 const secret = "a secret of thirty-two bytes, or more", tokens = ["--jwt-secret-file", file(secret + "\n")]
 const signed = claims => token(claims, { secret })
