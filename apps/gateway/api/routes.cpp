@@ -45,7 +45,7 @@ std::vector<named_topic> topics_of_stream(const api_request& r) {
 constexpr route route_table[] = {
     {"GET", "health", access_to::monitor, answer_health},
     {"GET", "ready", access_to::monitor, answer_ready},
-    {"GET", "metrics", access_to::monitor, answer_metrics},
+    {"GET", "metrics", access_to::scrape, answer_metrics},
     {"GET", "socket/websocket", access_to::connect, nullptr, nullptr, route_kind::web_socket},
     {"GET", "socket/longpoll", access_to::connect, nullptr, nullptr, route_kind::long_poll},
     {"POST", "socket/longpoll", access_to::connect, nullptr, nullptr, route_kind::long_poll},
@@ -76,7 +76,7 @@ constexpr bool has_fitting_action(const route& x) {
   if (is_socket || x.action == access_to::connect)
     return is_socket && x.action == access_to::connect;
   if (x.action == access_to::use_lease) return x.path.ends_with("{lease}");
-  if (x.action == access_to::monitor || x.action == access_to::list_topics
+  if (is_for_monitoring(x) || x.action == access_to::list_topics
       || x.action == access_to::read_totals)
     return x.method == "GET" && x.path.find('{') == x.path.npos;
   return x.action != access_to::nothing && (x.action != access_to::read || x.method == "GET");
@@ -148,12 +148,13 @@ route_match find_route(std::string_view method, std::vector<std::string> path) {
     result.parameters = *std::move(parameters);
     // HAProxy's health checks send OPTIONS unless they are told otherwise.
     result.method_allowed = method == row.method || (takes_head && method == "HEAD")
-                            || (row.action == access_to::monitor && method == "OPTIONS");
+                            || (is_for_monitoring(row) && method == "OPTIONS");
   }
   return result;
 }
 
 bool depends_on_bans(const route& x, const grant& rights) {
+  if (is_for_monitoring(x)) return false;
   if (is_backend(rights)) return x.handler == list_bans;
   return x.action == access_to::track || (rights.subject && x.action != access_to::use_lease);
 }

@@ -37,7 +37,12 @@ struct route_match {
 
 route_match find_route(std::string_view method, std::vector<std::string> path);
 
-/// Returns what the route is for `request_gate`. Routes for monitoring do not pass the gate.
+/// Such a route does not pass the gate, and is served even if the gateway is full.
+constexpr bool is_for_monitoring(const route& x) noexcept {
+  return x.action == access_to::monitor || x.action == access_to::scrape;
+}
+
+/// Returns what the route is for `request_gate`.
 constexpr gated_request::kind gate_kind_of(const route& x) noexcept {
   if (x.action == access_to::connect) return gated_request::kind::session;
   return x.method == "GET" ? gated_request::kind::read : gated_request::kind::write;

@@ -237,7 +237,7 @@ private:
     const auto& path = target->path;
     const auto found = find_route(view(request_.method_string()), path);
     const auto kind = found.of_path != nullptr ? found.of_path->kind : route_kind::request;
-    const bool monitors = found.of_path != nullptr && found.of_path->action == access_to::monitor;
+    const bool monitors = found.of_path != nullptr && is_for_monitoring(*found.of_path);
     const bool polls = kind == route_kind::long_poll;
     if (who_ == clients::operators && !monitors) {
       ++core_.count.refused_connections;
@@ -485,7 +485,9 @@ private:
   void api(const url& target, const route_match& found) {
     admission decided = grant{};
     const bool streams = found.of_path->kind == route_kind::stream;
-    if (found.of_path->action != access_to::monitor) {
+    if (found.of_path->action == access_to::scrape && core_.callers.admits_everybody()) {
+      decided = grant::all(); // Prometheus may use any host name.
+    } else if (found.of_path->action != access_to::monitor) {
       // Browsers send no origin when a page reads from its own host.
       const auto& o = core_.options;
       if (core_.callers.admits_everybody() && !stream_.encrypted() && !o.insecure_http

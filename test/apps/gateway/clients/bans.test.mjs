@@ -286,6 +286,13 @@ test("a stream of a prefix lacks a topic for as long as the ban lasts", async t 
   assert.deepEqual([ended.error, ended.expires], ["banned", (await api(a, "GET", "/bans")).bans[0].expires])
 })
 
+test("with tokens, only the backend reads /metrics on the port of the browsers", async t => {
+  const a = await start(t, "--allow", "read on * for guests"), b = await start(t)
+  const statusOf = async (at, jwt) => (await fetch(at.url + "/metrics", { headers: jwt && { authorization: "Bearer " + jwt } })).status
+  assert.deepEqual(await Promise.all([[a], [b], [b, userToken("ada")], [b, backend]].map(x => statusOf(...x))), [403, 401, 403, 200])
+  assert.equal(await metric(b, "rollcall_gateway_refused_unauthorized_total"), 2) // on the health port
+})
+
 test("each refusal by HTTP says when the ban ends", async t => {
   const a = await start(t), topic = "realtime:room", headers = { authorization: "Bearer " + userToken("ada") }
   await ban(a, topic, "ada", "2h")

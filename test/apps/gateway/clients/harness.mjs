@@ -53,6 +53,9 @@ async function ownPorts(command, args) {
   const result = []
   for (const option of command === "gateway" ? ["--listen", "--http"] : ["--listen"])
     if (!args.includes(option) && !args.includes("--config")) result.push(option, `127.0.0.1:${await freePort()}`)
+  // With tokens, `metric` reads the health port.
+  if (command === "gateway" && args.some(x => /^--jwt-/.test(x)) && !args.includes("--health"))
+    result.push("--health", `127.0.0.1:${await freePort()}`)
   return result
 }
 
@@ -70,7 +73,9 @@ export class Program {
     program.args = args
     const env = { ...process.env, STATE_DIRECTORY: newStateDirectory(), ...variables } // as it is at the call
     const ports = await ownPorts(command, args)
-    program.child = spawn(executable, [command, ...ports, ...args], { env, stdio: ["pipe", "pipe", "pipe"] })
+    const all = [...ports, ...args]
+    if (all.some(x => /^--jwt-/.test(x)) && all.includes("--health")) program.metrics = all[all.indexOf("--health") + 1]
+    program.child = spawn(executable, [command, ...all], { env, stdio: ["pipe", "pipe", "pipe"] })
     program.log = ""
     program.child.stderr.on("data", chunk => { program.log = (program.log + chunk).slice(-20_000) })
     program.child.stdin.on("error", () => {})
@@ -227,7 +232,7 @@ export function token(claims, { secret, key, alg = secret ? "HS256" : "RS256" })
 }
 
 export const metric = async (where, name) => {
-  const text = await (await fetch(`http://${where.http}/metrics`)).text()
+  const text = await (await fetch(`http://${where.metrics ?? where.http}/metrics`)).text()
   const line = text.split("\n").find(x => x.startsWith(name + " ") || x.startsWith(name + "{"))
   return line === undefined ? undefined : Number(line.split(" ").pop())
 }

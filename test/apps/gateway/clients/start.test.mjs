@@ -11,7 +11,7 @@ exitAfterTests()
 
 const table = readFileSync(process.env.ROLLCALL_DOCS + "/../apps/gateway/api/routes.cpp", "utf8").match(/route_table\[\] = \{([^]*?)\n\};/)[1]
 const routes = [...table.matchAll(/\{"([A-Z]+)",\s+"([^"]+)"/g)].map(([, method, path]) => ({ method, path }))
-const ungated = ["GET health", "GET metrics", "POST socket/longpoll"]
+const ungated = ["GET health", "POST socket/longpoll"]
 const proxied = { "x-forwarded-for": "127.0.0.1" }, trust = ["--trusted-proxy", "127.0.0.1"]
 
 async function checkAllRoutes(at, reason, jwt) {
@@ -22,7 +22,8 @@ async function checkAllRoutes(at, reason, jwt) {
     if ((alias && path === "metrics") || (method === "GET" && sessions.includes(path))) return
     const response = await fetch(`${at.url}/${alias}${path.replace(/\{\w+\}/g, "room")}?topic=room&apikey=${jwt}`, { method, headers: proxied })
     const what = `${method} ${path}`
-    assert.deepEqual([what, response.status, response.headers.get("retry-after")], ungated.includes(what) ? [what, 200, null] : [what, 503, "1"])
+    const isUngated = ungated.includes(what) || (path === "metrics" && !jwt)
+    assert.deepEqual([what, response.status, response.headers.get("retry-after")], isUngated ? [what, 200, null] : [what, 503, "1"])
     const text = await response.text()
     if (!response.ok) assert.match(text, reason, what)
   })))
