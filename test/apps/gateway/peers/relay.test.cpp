@@ -233,10 +233,10 @@ TEST_CASE(
 
 TEST_CASE("relay: nobody waits for a gateway whose node has restarted without it") {
   host a{'a'}, b{'b'};
-  const peer_gateway former{"former", "b", true, true, true, {1, 0}};
+  const peer_gateway former{"former", "b", true, {1, 0}};
   a.list_peers({former});
   const bool restarted = GENERATE(true, false); // Otherwise two gateways share the node.
-  a.list_peers({former, {b.logic->name, "b", true, true, true, {restarted ? 2U : 1U, 0}}});
+  a.list_peers({former, {b.logic->name, "b", true, {restarted ? 2U : 1U, 0}}});
   bool confirmed = false;
   a.logic->disconnect_key("ada", [&](const auto& silent) { confirmed = silent.empty(); });
   a.deliver_to(b);
