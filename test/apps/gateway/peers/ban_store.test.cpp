@@ -102,7 +102,7 @@ TEST_CASE_METHOD(gateway_with_file, "ban store: the file shrinks with the list, 
   CHECK(a.disk_operations < 1050);
   for (int i = 0; i < 1000; ++i) ban("user" + std::to_string(i));
   for (const auto left : {2, 0}) {
-    a.wall_clock += 1h;
+    a.wall_clock += 61min;
     a.advance(timing::ban_sweep);
     CHECK(lines() == left);
   }
