@@ -5,7 +5,7 @@ import { execFile } from "node:child_process"
 import { dirname } from "node:path"
 import { promisify } from "node:util"
 import { RealtimeClient } from "@supabase/realtime-js"
-import { LongPoll, Program, WebSocket, connect, gateway, join, metas, patience, push, refusal, token, until, within } from "./harness.mjs"
+import { LongPoll, Program, WebSocket, connect, gateway, join, metas, named, patience, push, raw, refusal, token, until, within } from "./harness.mjs"
 import { file, manualBlocks } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
