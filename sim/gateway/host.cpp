@@ -580,16 +580,16 @@ void gateway_host::untrack_lease(const lease& which, answer to) {
 // -- other gateways --------------------------------------------------------------------
 
 std::vector<gateway::peer_gateway> gateway_host::all() const {
-  std::vector<gateway::peer_gateway> result;
-  if (!running_) return result;
+  std::vector<gateway::peer_gateway> listed;
+  if (!running_) return listed;
   std::set<ref> visible;
   for (const auto x : list(gateway_topic)) visible.insert(x.ref());
   for (const auto x : stage_.nodes.machine(node_).state().table().dirty_list(gateway_topic))
     if (x.key() != name_ && !exited_before_start_.contains(std::string{x.key()}))
-      result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()),
+      listed.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()),
                         x.replica().inc, !stage_.nodes.sees(node_, starting_topic, x.key()),
                         stage_.nodes.sees(node_, bans_topic, x.key())});
-  return result;
+  return listed;
 }
 
 std::optional<gateway::peer_gateway> gateway_host::find(const std::string& name) const {

@@ -198,7 +198,7 @@ private:
   }
   void find_lease(const lease&, lease_lookup to) override {
     const tracker_answer absent{{}, "no_such_lease", errc::no_such_lease};
-    post([to, result = finds_leases ? tracker_answer{} : absent] { to({}, result); });
+    post([to, found = finds_leases ? tracker_answer{} : absent] { to({}, found); });
   }
   void renew_lease(const lease&, std::optional<millis>, answer) override {}
   void update_lease(const lease&, meta, answer) override {}
