@@ -63,10 +63,9 @@ public:
   /// Keeps the user with this key or subject out of all topics for `ttl`, from 100 ms to 24 hours.
   /// Until the ban expires or is lifted, no gateway that knows of it lets her join, read, send or
   /// be present, and each ends what she has open. A later ban of the key replaces this one. Each
-  /// gateway saves it in its `state_directory`, or tells `warned` why it cannot. The call returns at
-  /// once, like `disconnect`.
-  /// Errors: bad_key, bad_option (the ttl), too_large (for `max_dispatch_bytes`), limit_reached
-  /// (there are too many bans), shutting_down.
+  /// gateway saves it in its `state_directory`, or tells `warned` why it cannot. The call returns
+  /// at once, like `disconnect`. Errors: bad_key, bad_option (the ttl), too_large (for
+  /// `max_dispatch_bytes`), limit_reached (there are too many bans), shutting_down.
   caf::error ban(const std::string& key, millis ttl);
   /// The same for one topic. Errors also: bad_topic (also for a pattern such as "room:*").
   caf::error ban(const std::string& topic, const std::string& key, millis ttl);

@@ -178,7 +178,8 @@ private:
 
   /// The users try a starting gateway again and again.
   void watch_start(const std::shared_ptr<gateway_host>& x) {
-    if (!x->running() || stage_.now() >= started_at_.at(x.get()) + ban_judge::max_start_wait) return;
+    if (!x->running() || stage_.now() >= started_at_.at(x.get()) + ban_judge::max_start_wait)
+      return;
     for (auto& who : users_) who.create_lease(x, room_names[0]);
     if (!x->ready()) stage_.after(100ms, [this, x] { watch_start(x); });
   }
@@ -230,7 +231,8 @@ private:
     for (const auto& x : std::vector{stage_.hosts}) {
       if (!x || !restarting_.insert(x->node()).second) continue;
       crashes ? x->crash() : x->stop_gracefully();
-      stage_.after(stage_.up_to(stage_.chance.pick({100, 6000})), [this, n = x->node()] { start(n); });
+      stage_.after(stage_.up_to(stage_.chance.pick({100, 6000})),
+                   [this, n = x->node()] { start(n); });
     }
   }
 

@@ -95,7 +95,8 @@ int run_command(int argc, char** argv) {
     if (what.empty()) return;
     ++failed;
     std::cout << "rollcall_sim gateway" << (a.how.bans ? " --bans" : "")
-              << (a.how.tokens ? " --tokens" : "") << " --seed " << a.from + i << " fails: " << what << std::endl;
+              << (a.how.tokens ? " --tokens" : "") << " --seed " << a.from + i << " fails: " << what
+              << std::endl;
   });
   if (a.how.recording == nullptr)
     std::cout << a.seeds - failed << " passed, " << failed << " failed\n";

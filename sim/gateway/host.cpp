@@ -62,7 +62,8 @@ void gateway_host::start(instant without_keys) {
   running_ = true;
   stage_.nodes.listen(node_, this);
   stage_.nodes.start(node_);
-  std::istringstream file{stage_.options.bug == canary::unread_file ? "" : stage_.files[node_].bytes};
+  std::istringstream file{stage_.options.bug == canary::unread_file ? ""
+                                                                    : stage_.files[node_].bytes};
   if (!file.str().empty() && !engine_->banning.restore(file))
     stage_.fail("G22: " + node_name_ + " cannot read its bans");
   stage_.nodes.track(node_, starting_topic, name_);

@@ -213,7 +213,7 @@ private:
   std::optional<cluster::readiness> seed_readiness_; ///< decides until then
   std::set<std::string> sent_away_;
   std::shared_ptr<feed> feed_;
-  std::string unwritten_; ///< A crash leaves a part of these lines in the file.
+  std::string unwritten_;         ///< A crash leaves a part of these lines in the file.
   bool ignores_untracks_ = false; ///< for `canary::rejoin_ghost`
   instant alarm_ = instant::max();
 };

@@ -105,11 +105,11 @@ struct stage {
   bool skips_drains = false;      ///< in this run, some gateways stop without a drain
   /// A stopping node waits until its bye has arrived, so no successor starts before this time.
   instant bye_arrives{0};
-  std::vector<instant> clocks;        ///< see `clock_of`; empty: all clocks are right
-  instant calm_from = instant::max(); ///< No fault has any effect on a client after this time.
-  std::size_t ban_messages = 0;       ///< between gateways, outside the relay
+  std::vector<instant> clocks;         ///< see `clock_of`; empty: all clocks are right
+  instant calm_from = instant::max();  ///< No fault has any effect on a client after this time.
+  std::size_t ban_messages = 0;        ///< between gateways, outside the relay
   std::map<int, ban_file_model> files; ///< by node
-  link_stall stall;                   ///< the latest one
+  link_stall stall;                    ///< the latest one
   online_users online;
   owner_log<std::string> owners;
   std::map<std::string, instant> admitted_at; ///< by the application, for each `ticket` of a join

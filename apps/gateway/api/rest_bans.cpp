@@ -8,8 +8,9 @@
 #include "json/names.hpp"
 #include "json/read.hpp"
 
-#include <algorithm>
 #include <fmt/format.h>
+
+#include <algorithm>
 
 namespace rollcall::gateway {
 

@@ -3,9 +3,9 @@
 #include "base/hash.hpp"
 
 #include <boost/json/parse.hpp>
+#include <fmt/format.h>
 
 #include <algorithm>
-#include <fmt/format.h>
 #include <istream>
 #include <limits>
 

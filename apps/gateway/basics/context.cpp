@@ -3,8 +3,9 @@
 #include "base/hash.hpp"
 #include "base/safe_text.hpp"
 
-#include <algorithm>
 #include <fmt/format.h>
+
+#include <algorithm>
 #include <new>
 #include <utility>
 

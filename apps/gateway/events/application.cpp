@@ -67,7 +67,8 @@ void application::on_answer(std::uint64_t number, const answer::outcome& how) {
   if (const auto late = overdue_.extract(number); late && how.what == kind::passed)
     events_.report_loss(late.mapped());
   if (how.what == kind::failed)
-    finish(number, {kind::refused, {}, "unavailable", "the application could not decide: try again"},
+    finish(number,
+           {kind::refused, {}, "unavailable", "the application could not decide: try again"},
            decider::gateway);
   else if (how.what == kind::dropped)
     finish(number, {kind::refused, {}, "no_answer", {}}, decider::gateway);

@@ -44,7 +44,8 @@ request_gate::verdict request_gate::decide(const waiter& x) const {
   // The next fetch is seconds away, so waiting would not help.
   if (!has_keys_ && (keys == key_need::certain || (keys == key_need::possible && has_alternative)))
     return verdict::reject;
-  const bool awaits_bans = (what == kind::session || what == kind::checked) && lacks_bans();
+  const bool awaits_bans =
+      lacks_bans() && (what == kind::checked || (what == kind::session && has_tokens_));
   if (!awaits_bans && (stage_ == start_stage::complete || what == kind::checked))
     return verdict::admit;
 

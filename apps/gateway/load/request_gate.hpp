@@ -57,15 +57,14 @@ struct gated_request {
 
 class request_gate {
 public:
-  /// Without tokens nobody waits for the bans, because a banned user could take another key.
+  /// Without tokens no session waits for the bans, because a banned user could take another key.
   request_gate(context& c, bool has_tokens)
       : context_(c), has_tokens_(has_tokens), timer_(c.timers) {}
 
   bool is_open() const noexcept {
     return bans_ == ban_stage::complete && has_keys_ && context_.env.presences().is_running();
   }
-  /// Returns true while users must wait for the bans.
-  bool lacks_bans() const noexcept { return has_tokens_ && bans_ == ban_stage::missing; }
+  bool lacks_bans() const noexcept { return bans_ == ban_stage::missing; }
   /// Returns true if no presences are arriving after `timing::long_start_wait`. Any other gateway
   /// is then better.
   bool is_cut_off() const {

@@ -2,8 +2,9 @@
 
 #include "json/names.hpp"
 
-#include <algorithm>
 #include <fmt/format.h>
+
+#include <algorithm>
 #include <utility>
 
 namespace rollcall::gateway {

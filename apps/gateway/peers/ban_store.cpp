@@ -92,8 +92,7 @@ void ban_store::compact() {
 }
 
 disk_port::result ban_store::begin_operation(std::function<void(bool)> conclude) {
-  disk_timer_.set(context_.env.now() + timing::disk_timeout,
-                  [this] { report(disk_hangs); });
+  disk_timer_.set(context_.env.now() + timing::disk_timeout, [this] { report(disk_hangs); });
   return [this, conclude = std::move(conclude)](const std::string& error) {
     is_busy_ = false;
     disk_timer_.cancel();
@@ -104,8 +103,9 @@ disk_port::result ban_store::begin_operation(std::function<void(bool)> conclude)
 
 void ban_store::report(const std::string& error) {
   if (std::exchange(error_, error) == error || error.empty()) return;
-  context_.warn("the bans cannot be saved, so a restart of all gateways would lose the newest ones: "
-                + error + ": give --state-directory a directory that the gateway can write to");
+  context_.warn(
+      "the bans cannot be saved, so a restart of all gateways would lose the newest ones: " + error
+      + ": give --state-directory a directory that the gateway can write to");
 }
 
 void ban_store::notify(instant overdue) {

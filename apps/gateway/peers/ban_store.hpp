@@ -58,7 +58,7 @@ private:
   bool has_damage_ = false, is_due_ = false, is_busy_ = false;
   std::string error_; ///< It is empty if the last operation has succeeded.
   std::deque<waiter> waiters_;
-  timer deadline_{context_.timers}; ///< for the first waiter
+  timer deadline_{context_.timers};   ///< for the first waiter
   timer disk_timer_{context_.timers}; ///< It notices an operation that hangs, or repeats one.
 };
 

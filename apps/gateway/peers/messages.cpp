@@ -1,8 +1,9 @@
 #include "gateway/peers/messages.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
-#include <fmt/format.h>
 #include <utility>
 
 namespace rollcall::gateway::msg {
@@ -91,7 +92,8 @@ struct encoder {
     peer_message out{from, "moving", 0, std::to_string(x.time_left.count()), x.gateway};
     if (!x.users) return out;
     out.text += ' ';
-    for (const auto hash : *x.users) out.text += fmt::format("{:0{}x}", hash, moving::bytes_per_user);
+    for (const auto hash : *x.users)
+      out.text += fmt::format("{:0{}x}", hash, moving::bytes_per_user);
     return out;
   }
   peer_message operator()(const removed& x) const {

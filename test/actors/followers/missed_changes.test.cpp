@@ -14,7 +14,9 @@ struct missed_room {
                                 {},     {{user, 0}, clock},   rollcall::ref{}};
     };
     const auto before = version(clocks[user]++);
-    missed.add({{"room", {rollcall::join{version(clocks[user])}}, {{before, rollcall::leave_reason::updated}}}});
+    missed.add({{"room",
+                 {rollcall::join{version(clocks[user])}},
+                 {{before, rollcall::leave_reason::updated}}}});
   }
 
   rollcall::actors::missed_changes missed;

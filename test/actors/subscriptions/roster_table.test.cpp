@@ -25,7 +25,8 @@ clocks clocks_in(const roster_table& table) {
 
 TEST_CASE("the presences of a key of a roster stay in the order in which they joined") {
   roster_table table;
-  for (const std::uint64_t x : clocks{5, 1, 9, 3, 1}) table.apply({"room", {rollcall::join{guest(x)}}, {}});
+  for (const std::uint64_t x : clocks{5, 1, 9, 3, 1})
+    table.apply({"room", {rollcall::join{guest(x)}}, {}});
   table.apply({"room", {}, {{guest(5)}, {guest(7)}}});
   CHECK(clocks_in(table) == clocks{1, 9, 3});
 }

@@ -43,8 +43,8 @@ TEST_CASE("the binary form of values is that of release 0.8.0") {
   CHECK(binary_of(sample().meta) == "0f080106737461747573060468657265");
   CHECK(binary_of(rollcall::update_lease_msg{{1, 2, 3}, sample().meta})
         == "00000001000000000000000200000000000000030f080106737461747573060468657265");
-  CHECK(binary_of(rollcall::topic_diff{
-            "room", {rollcall::join{sample()}}, {rollcall::leave{sample({})}}})
+  CHECK(binary_of(
+            rollcall::topic_diff{"room", {rollcall::join{sample()}}, {rollcall::leave{sample({})}}})
         == "5d04726f6f6d0104726f6f6d036164610161010200000000000000110f0801067374617475730604"
            "686572650102000000000000002a00000104726f6f6d036164610161010200000000000000110208"
            "000102000000000000002a000000");

@@ -57,6 +57,13 @@ TEST_CASE_METHOD(starting_with_tokens, "gate: users wait for the bans, and the b
   CHECK(admitted == 2);
 }
 
+TEST_CASE_METHOD(starting_gateway, "gate: without tokens, only the list of bans waits for them") {
+  a.list_peers({{.name = "b", .node = "b", .has_bans = true}});
+  a.logic->on_start_progress(start_stage::complete, true);
+  CHECK(ask(kind::session, false) == "ok after 0");
+  CHECK(ask(kind::checked, false) == "503 after 8000");
+}
+
 TEST_CASE_METHOD(starting_with_tokens, "gate: the bans of a ready peer suffice if a node hangs") {
   a.logic->on_start_progress(start_stage::linked, true);
   CHECK(ask(kind::session, false) == "503 after 8000");

@@ -234,9 +234,9 @@ TEST_CASE("bans: one drops a user's batch that waits for room") {
   const auto backlog = 2 * a.logic->capacity.backend_queue;
   a.overload(backlog);
   for (const std::string user : {"ada", "eve"})
-    a.logic->user_events->publish({news("room", 1)[0], news("hall", 1)[0]},
-                                  [&, user] { results.push_back(user + " sent"); },
-                                  {user, [&, user](const http_reply&) { results.push_back(user + " banned"); }});
+    a.logic->user_events->publish(
+        {news("room", 1)[0], news("hall", 1)[0]}, [&, user] { results.push_back(user + " sent"); },
+        {user, [&, user](const http_reply&) { results.push_back(user + " banned"); }});
   REQUIRE(results.empty());
   a.logic->banning.submit("hall", "ada", 1h);
   a.recover(backlog);

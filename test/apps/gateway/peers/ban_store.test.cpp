@@ -43,7 +43,8 @@ TEST_CASE_METHOD(gateway_with_file, "ban store: nothing is written without a cha
   CHECK(next.logic->is_banned({}, "ada"));
 }
 
-TEST_CASE_METHOD(gateway_with_file, "ban store: the response follows the write, or comes after 5 s") {
+TEST_CASE_METHOD(gateway_with_file,
+                 "ban store: the response follows the write, or comes after 5 s") {
   a.disk_hangs = true;
   ban("ada");
   CHECK(a.logic->is_banned({}, "ada"));
@@ -108,7 +109,8 @@ TEST_CASE_METHOD(gateway_with_file, "ban store: the file shrinks with the list, 
   }
 }
 
-TEST_CASE_METHOD(gateway_with_file, "ban store: a gateway that has missed a lift brings no ban back") {
+TEST_CASE_METHOD(gateway_with_file,
+                 "ban store: a gateway that has missed a lift brings no ban back") {
   host b{'b'};
   const auto link = [](host& x, host& y) {
     x.meet(y);
