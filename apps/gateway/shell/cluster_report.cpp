@@ -21,7 +21,18 @@ struct presence_counts {
   std::map<std::string, std::size_t> of;
 };
 
-presence_counts count_presences(const tracker& t, std::size_t all) {
+struct node_state {
+  bool up = true;
+  std::string incarnation;
+};
+using node_states = std::map<std::string, node_state>;
+
+/// A node that is up has hidden presences, too: those that have moved during its last drain.
+presence_counts count_presences(const tracker& t, std::size_t all, const node_states& nodes) {
+  const auto is_down = [&nodes](const std::string& name) {
+    const auto found = nodes.find(name);
+    return found != nodes.end() && !found->second.up;
+  };
   presence_counts result;
   result.here = t.count_presences();
   result.by_node = all <= most_counted_one_by_one;
@@ -29,8 +40,12 @@ presence_counts count_presences(const tracker& t, std::size_t all) {
   std::vector<std::size_t> keys;
   keys.reserve(result.here);
   t.each_topic({}, [&](std::string_view topic, std::size_t) {
-    for (const auto p : t.dirty_list(topic)) ++result.of[p.replica().name];
-    for (const auto p : t.list(topic)) keys.push_back(std::hash<std::string_view>{}(p.key()));
+    for (const auto p : t.dirty_list(topic))
+      if (is_down(p.replica().name)) ++result.of[p.replica().name];
+    for (const auto p : t.list(topic)) {
+      if (!is_down(p.replica().name)) ++result.of[p.replica().name];
+      keys.push_back(std::hash<std::string_view>{}(p.key()));
+    }
     return true;
   });
   std::sort(keys.begin(), keys.end());
@@ -81,17 +96,13 @@ std::string cluster_report::write(bool with_peers) const {
   const auto replicas = tracker_.replicas();
   const auto stats = tracker_.stats();
   if (!replicas || !stats) return {};
-  const auto counts = count_presences(tracker_, stats->presences);
-  struct node_state {
-    bool up = true;
-    std::string incarnation;
-  };
-  std::map<std::string, node_state> nodes;
+  node_states nodes;
   for (const auto& r : *replicas) {
     auto& x = nodes[r.id.name];
     x.up = x.up && r.up;
     x.incarnation = to_string(r.id.inc);
   }
+  const auto counts = count_presences(tracker_, stats->presences, nodes);
   json_writer out;
   out.open('{').member("name", tracker_.node_name()).key("nodes").open('[');
   for (const auto& [name, x] : nodes) {
