@@ -1,4 +1,6 @@
-import { get, token, whyNoSocket } from "./gateway.js";
+import { address, banText, get, token, whyNoSocket } from "./gateway.js";
+import { unanswered } from "./channel.js";
+import { recall, remember } from "./memory.js";
 import { first, listen, mostRooms as firstRooms, roomsOf, socket, socketPath } from "./start.js";
 import { breakPlot, plot, problems, showNodes, showProblems } from "./cluster.js";
 import { count, Room } from "./room.js";
@@ -10,11 +12,19 @@ const askAgain = 2000, orderFor = 30_000;
 // -- the socket ------------------------------------------------------------------------
 
 setText($("socket-url"), socketPath);
-let socketProblem = "";
-socket.onstate = async (open, everOpen) => {
-  if (open) socketProblem = "";
-  else if (!everOpen) socketProblem = await whyNoSocket();
-  else look();
+for (const link of document.querySelectorAll("footer a")) link.href = address(link.getAttribute("href"));
+
+let wasOpen = socket.open, socketProblem = null; // null: there is none; empty: its cause is unknown
+socket.onstate = async (open) => {
+  wasOpen ||= open;
+  socketProblem = open ? null : socketProblem ?? "";
+  if (!open) {
+    if (wasOpen) health("bad", "Not connected");
+    if (mine) sayNoConnection();
+    const why = await whyNoSocket(wasOpen);
+    if (!socket.open) socketProblem = why;
+  }
+  if (heard) look();
 };
 const room = new Room(socket);
 
@@ -26,7 +36,7 @@ const roomRows = new Rows($("topics"), (topic) => {
   const row = { item: element("li"), button: element("button"), people: element("span", "number") };
   row.button.type = "button";
   row.button.append(element("span", "", topic), row.people);
-  row.button.onclick = () => choose(topic);
+  row.button.onclick = () => { remember("room", topic); choose(topic); };
   row.item.append(row.button);
   return row;
 }, (row, { topic, keys }) => {
@@ -82,21 +92,22 @@ const health = (look, text) => { setClass($("health"), look); setText($("health"
 
 function showCluster(cluster) {
   const wrong = problems(cluster);
-  if (socketProblem) wrong.set("This page", `is not told of changes, and reads the list every two seconds: ${socketProblem}.`);
+  if (socketProblem !== null) wrong.set("This page", `it has no connection${socketProblem && ` (${socketProblem})`}. It tries again, and reads the list every two seconds meanwhile.`);
   showProblems(wrong);
   showNodes(cluster, wrong);
   plot(cluster);
   const up = cluster.nodes.filter((x) => x.status === "up").length;
-  if (wrong.size > 0) health("warn", count(wrong.size, "thing needs attention", "things need attention"));
+  if (socketProblem !== null) health("bad", "Not connected");
+  else if (wrong.size > 0) health("warn", count(wrong.size, "thing needs attention", "things need attention"));
   else health("good", up === 1 ? "1 node, up" : `All ${up} nodes up`);
   const people = cluster.keys === undefined ? count(cluster.here, "connection", "connections") : count(cluster.keys, "person", "people");
   if (cluster.here === 0) setText($("summary"), "Nobody is here yet");
   else setText($("summary"), `${people} here${rooms ? `, in ${count(rooms, "room", "rooms")}` : ""}`);
-  if (!room.topic) nobodyYet();
+  if (!room.topic) nobodyYet(cluster);
 }
 
-function nobodyYet() {
-  setText($("nobody"), token && rooms === 0 ? "There is no room with people that your token lets you see." : "Nobody is in any room. Join one, and open this page in a second tab.");
+function nobodyYet({ here }) {
+  setText($("nobody"), token && rooms === 0 && here > 0 ? "There is no room with people that your token lets you see." : "Nobody is in any room. Join one, and open this page in a second tab.");
   $("nobody").hidden = false;
 }
 
@@ -106,8 +117,9 @@ const refusals = {
 };
 
 // What is on the page stays, in grey, while the gateway is silent: nothing may look alive.
-function showRefusal({ status, message }) {
-  const known = refusals[status];
+function showRefusal(refusal) {
+  const { status, code, message } = refusal;
+  const known = code === "banned" ? [banText(refusal), "This page goes on by itself when the ban ends."] : refusals[status];
   document.body.classList.toggle("refused", Boolean(known));
   document.body.classList.toggle("stale", !known);
   $("refusal").hidden = false;
@@ -116,6 +128,7 @@ function showRefusal({ status, message }) {
     setText($("refusal-title"), token && status === 401 ? "This gateway does not accept the token" : known[0]);
     setText($("refusal-help"), known[1]);
     setText($("summary"), "");
+    document.title = "rollcall";
     health("bad", "Not let in");
   } else {
     setText($("refusal-title"), heard ? `No answer since ${heard.toLocaleTimeString()}` : "The gateway does not answer");
@@ -146,7 +159,7 @@ async function look() {
 // People first, then the rest.
 async function begin() {
   try {
-    const { rooms: { fullest, topics, first: page }, channel } = await first;
+    const { rooms: { fullest, topics }, channel, page } = await first;
     if (channel && !room.topic) room.open(channel, page);
     if (channel) $("topic").value = channel.topic;
     showRooms("", fullest, topics);
@@ -166,15 +179,28 @@ begin();
 let mine = null;
 
 const say = (text) => setText($("join-state"), text);
+const sayNoConnection = () => say(`There is no connection. When it is back, you will be ${mine.payload.meta.status} in ${mine.topic}.`);
+
+function whyOut(topic, status, response) {
+  if (response.reason === "banned") return banText(response, topic);
+  const why = response.message ?? response.reason;
+  if (status === "error") return `You are not in ${topic}: ${why}.`;
+  return why ? `You are no longer in ${topic}: ${why}.` : `The backend has removed you from ${topic}.`;
+}
+
+// Leave keeps its place and the focus, or a second click or key press would hit Join.
+function setMine(channel) {
+  mine = channel;
+  $("leave").setAttribute("aria-disabled", !mine);
+  setText($("enter"), mine ? "Update" : "Join");
+}
 
 // The gateway has one channel of a topic for this page: the list follows the own one while it is
 // there, and goes on by itself after that.
-function goOut() {
+function goOut(done) {
   const left = mine;
-  mine = null;
-  left?.leave();
-  $("leave").hidden = true;
-  setText($("enter"), "Join");
+  setMine(null);
+  left?.leave(done);
   if (left && room.channel === left) room.open(listen(left.topic));
 }
 
@@ -182,34 +208,45 @@ $("join").onsubmit = (e) => {
   e.preventDefault();
   const topic = $("topic").value.trim(), key = $("name").value.trim(), meta = { status: $("status").value };
   if (!topic || !key) return say("Give a room and a name.");
-  if (mine && mine.topic === topic && mine.payload.key === key) {
-    mine.payload.meta = meta;
-    mine.update(meta, (status, response) => say(status === "ok" ? `You are ${meta.status}.` : `Not changed: ${response?.reason}`));
-    return;
-  }
+  remember("room", topic);
+  if (!$("name").readOnly) remember("name", key);
+  if (mine && mine.topic === topic && mine.payload.key === key) return update(mine, meta);
   goOut();
   if (room.channel && room.topic !== topic) room.channel.leave();
-  const channel = mine = socket.channel(topic, { key, meta, track: true });
+  const channel = socket.channel(topic, { key, meta, track: true });
+  setMine(channel);
   channel.onstatus = (status, response) => {
-    if (mine !== channel) return;
+    if (mine !== channel || status === unanswered) return;
     if (status === "ok") {
-      say(`You are in ${topic} as ${key}.`);
-      $("leave").hidden = false;
-      setText($("enter"), "Update");
-    } else {
-      say(`Not joined: ${response?.message ?? response?.reason ?? status}`);
-      goOut();
+      channel.hasJoined = true;
+      return say(`You are in ${topic} as ${key}.`);
     }
+    say(whyOut(topic, status, response));
+    goOut();
   };
-  say(socket.open ? "" : "You join as soon as there is a connection.");
+  if (socket.open) say("Joining…"); else sayNoConnection();
   room.open(channel);
   channel.join();
   reorder();
 };
+
+function update(channel, meta) {
+  channel.payload.meta = meta; // for the next join
+  channel.update(meta, (status, response) => {
+    if (mine !== channel) return;
+    if (status === unanswered) return sayNoConnection();
+    say(status === "ok" ? `You are ${meta.status}.` : `Not changed: ${response.message ?? response.reason}.`);
+  });
+}
+
 $("leave").onclick = () => {
-  goOut();
-  say("You left.");
-  $("enter").focus(); // the button that had the focus is gone
+  if (!mine) return;
+  const { topic, hasJoined } = mine;
+  say("Leaving…");
+  goOut((status) => {
+    if (mine) return;
+    say(status === unanswered && hasJoined ? `There is no connection, so ${topic} may list you for a while. You will not join again.` : "You left.");
+  });
 };
 
 // With a token the gateway accepts only the name that is in it.
@@ -222,5 +259,6 @@ function nameInToken() {
   }
 }
 const known = token ? nameInToken() : undefined;
-$("name").value = typeof known === "string" ? known : `guest-${Math.floor(Math.random() * 900 + 100)}`;
 $("name").readOnly = typeof known === "string";
+$("name").value = $("name").readOnly ? known : recall("name") ?? `guest-${Math.floor(Math.random() * 900 + 100)}`;
+if (!$("name").readOnly) remember("name", $("name").value);

@@ -3,10 +3,13 @@
 
 const firstWait = 500, longestWait = 10_000, beat = 30_000;
 
+// The status of a push that the gateway has not answered, because there is no connection.
+export const unanswered = "unanswered";
+
 export class Socket {
   constructor(url) {
-    Object.assign(this, { url, channels: new Map(), replies: new Map(), ref: 0, wait: firstWait, everOpen: false });
-    this.onstate = () => {}; // (open, everOpen)
+    Object.assign(this, { url, channels: new Map(), replies: new Map(), ref: 0, wait: firstWait });
+    this.onstate = () => {}; // (open)
     this.connect();
   }
 
@@ -14,8 +17,8 @@ export class Socket {
     const ws = this.ws = new WebSocket(this.url);
     ws.onopen = () => {
       this.wait = firstWait;
-      this.answered = this.everOpen = true;
-      this.onstate(true, true);
+      this.answered = true;
+      this.onstate(true);
       this.timer = setInterval(() => this.beat(), beat);
       for (const channel of this.channels.values()) channel.rejoin();
     };
@@ -36,9 +39,10 @@ export class Socket {
 
   closed() {
     clearInterval(this.timer);
-    this.replies.clear();
     for (const channel of this.channels.values()) channel.people = null; // the state comes again
-    this.onstate(false, this.everOpen);
+    this.onstate(false);
+    for (const reply of this.replies.values()) reply(unanswered);
+    this.replies.clear();
     setTimeout(() => this.connect(), this.wait * (0.5 + Math.random() / 2));
     this.wait = Math.min(this.wait * 2, longestWait);
   }
@@ -46,10 +50,10 @@ export class Socket {
   get open() { return this.ws.readyState === WebSocket.OPEN; }
 
   push(joinRef, topic, event, payload, reply) {
+    if (!this.open) return reply?.(unanswered);
     const ref = String(++this.ref);
     if (reply) this.replies.set(ref, reply);
-    if (this.open) this.ws.send(JSON.stringify([joinRef, ref, topic, event, payload]));
-    return ref;
+    this.ws.send(JSON.stringify([joinRef, ref, topic, event, payload]));
   }
 
   take([joinRef, ref, topic, event, payload]) {
@@ -90,8 +94,8 @@ export class Channel {
     this.socket.push(this.joinRef, this.topic, "phx_join", this.payload, (status, response) => this.onstatus(status, response));
   }
 
-  leave() {
-    this.socket.push(this.joinRef, this.topic, "phx_leave", {});
+  leave(done) {
+    this.socket.push(this.joinRef, this.topic, "phx_leave", {}, done);
     if (this.socket.channels.get(this.topic) === this) this.socket.channels.delete(this.topic);
   }
 
@@ -110,7 +114,9 @@ export class Channel {
       this.large = true;
       this.onsync([], []);
     } else if (event === "phx_close" || event === "phx_error") {
+      this.people = null;
       this.onstatus(event, payload);
+      this.onsync([], []);
       if (event === "phx_error") this.rejoinLater();
     }
   }

@@ -13,11 +13,15 @@ export function address(path) {
 
 // Why there is no answer. `status` is 0 if the gateway, or the way to it, is silent.
 export class Refusal extends Error {
-  constructor(status, code, message) {
+  constructor(status, code, message, expires) {
     super(message);
-    Object.assign(this, { status, code });
+    Object.assign(this, { status, code, expires });
   }
 }
+
+// `place` is a room, or empty for all of them. `expires` counts milliseconds since 1970.
+export const banText = ({ expires }, place = "") =>
+  `You are banned${place && ` from ${place}`}${expires ? ` until ${new Date(expires).toLocaleString()}` : ""}.`;
 
 const patience = 5000;
 
@@ -40,16 +44,16 @@ export async function get(path, options = {}) {
   } catch {
     throw new Refusal(reply.ok ? 502 : reply.status, "not_json", `something else answers in its place, with status ${reply.status}`);
   }
-  if (!reply.ok) throw new Refusal(reply.status, body.error ?? "", body.message ?? `status ${reply.status}`);
+  if (!reply.ok) throw new Refusal(reply.status, body.error ?? "", body.message ?? `status ${reply.status}`, body.expires);
   return body;
 }
 
 // Browsers do not tell a page why its WebSocket was refused. A request that names the page's origin
 // gets the reason.
-export async function whyNoSocket() {
+export async function whyNoSocket(wasOpen) {
   try {
     await get("socket/websocket", { method: "OPTIONS" });
-    return "a proxy lets no WebSocket through";
+    return await whyNotReady() || (wasOpen ? "" : "a proxy lets no WebSocket through");
   } catch (refusal) {
     return refusal.status === 0 ? "" : refusal.message;
   }

@@ -2,7 +2,7 @@
 // of more than --max-listed, or no WebSocket) it is read by pages. Up to `byName` people are in order
 // of name, more of them in order of key: so the first page, which comes alone, stays as it is when the
 // others come.
-import { get } from "./gateway.js";
+import { banText, get } from "./gateway.js";
 import { pageSize } from "./start.js";
 import { describe, details, isolated, nameOf } from "./person.js";
 import { element, Rows, setClass, setText } from "./rows.js";
@@ -92,12 +92,22 @@ export class Room {
     $("find").value = "";
     this.restart();
     setText($("topic-title"), this.topic);
-    for (const id of ["topic-count", "news", "find-note"]) setText($(id), "");
-    $("nobody").hidden = $("pages").hidden = true;
-    this.rows.show([]);
+    this.clear();
     if (channel.people) this.draw();
     else setTimeout(() => this.read(), firstRead);
     if (page && !channel.people && (page.next === null || page.keys > byName)) this.showPage(page);
+  }
+
+  clear() {
+    for (const id of ["topic-count", "news", "find-note"]) setText($(id), "");
+    $("nobody").hidden = $("pages").hidden = $("find").hidden = true;
+    document.title = this.topic;
+    this.rows.show([]);
+  }
+
+  refuse(text) {
+    this.clear();
+    this.empty(text);
   }
 
   restart() { this.first = 0; this.before = []; this.after = ""; this.next = null; }
@@ -141,7 +151,7 @@ export class Room {
     try {
       page = await get(`api/topics/${encodeURIComponent(topic)}?limit=${pageSize}&after=${encodeURIComponent(after)}&prefix=${encodeURIComponent(wanted)}`);
     } catch (refusal) {
-      if (refusal.status === 403 && topic === this.topic) this.empty("Your token does not let you see who is in this room.");
+      if (refusal.status === 403 && topic === this.topic) this.refuse(refusal.code === "banned" ? banText(refusal, topic) : "Your token does not let you see who is in this room.");
       return; // of a silent gateway the whole page tells
     }
     if (topic !== this.topic || after !== this.after || wanted !== $("find").value.trim() || this.live) return;

@@ -2,6 +2,7 @@
 // before the rest of the page's scripts has come, since this file waits for no other.
 import { address, get } from "./gateway.js";
 import { Socket } from "./channel.js";
+import { recall } from "./memory.js";
 
 const url = address("socket/websocket?vsn=2.0.0");
 export const socketPath = url.pathname.replace(/websocket$/, "");
@@ -18,5 +19,8 @@ export const roomsOf = (prefix, limit, people = 0) =>
 // The gateway names this address in the header of the page, so browsers have the answer early. A
 // refusal is for whoever asks.
 export const mostRooms = 30;
-export const first = roomsOf("", mostRooms, pageSize).then((rooms) => ({ rooms, channel: rooms.first ? listen(rooms.first.topic) : null }));
+export const first = roomsOf("", mostRooms, pageSize).then((rooms) => {
+  const topic = recall("room") ?? rooms.first?.topic;
+  return { rooms, channel: topic ? listen(topic) : null, page: topic === rooms.first?.topic ? rooms.first : undefined };
+});
 first.catch(() => {});

@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { createRequire } from "node:module"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
-import { Program, gateway, token, until } from "./harness.mjs"
+import { Program, freePort, gateway, token, until } from "./harness.mjs"
 import { exitAfterTests } from "./network.mjs"
 
 exitAfterTests()
@@ -44,6 +44,21 @@ const join = async (page, name, room) => {
   if (room) await page.fill("#topic", room)
   await page.click("#enter")
 }
+
+const phone = { viewport: { width: 360, height: 740 } }
+const listed = async (where, topic) => (await where.ask("list", { topic })).presences.map(x => `${x.key} ${x.meta.status}`).join()
+
+const secret = "0123456789abcdef0123456789abcdef"
+async function gatewayWithTokens(t) {
+  const folder = mkdtempSync(path(tmpdir(), "rollcall-"))
+  t.after(() => rmSync(folder, { recursive: true }))
+  writeFileSync(path(folder, "secret"), secret)
+  const a = await gateway("--jwt-secret-file", path(folder, "secret"))
+  t.after(() => a.stop())
+  return a
+}
+// Returns the dashboard's address with the token of docs/web/first-steps.md.
+const asEve = where => `${where.url}/?token=${token({ sub: "eve", topics: { "*": ["read", "track"] } }, { secret })}`
 
 test("two tabs see each other, one closes, and the page follows", async t => {
   const a = await gateway()
@@ -197,12 +212,7 @@ test("nothing looks alive while the gateway is silent", async t => {
 })
 
 test("who is not let in learns why", async t => {
-  const folder = mkdtempSync(path(tmpdir(), "rollcall-"))
-  t.after(() => rmSync(folder, { recursive: true }))
-  const secret = "0123456789abcdef0123456789abcdef"
-  writeFileSync(path(folder, "secret"), secret)
-  const a = await gateway("--jwt-secret-file", path(folder, "secret"))
-  t.after(() => a.stop())
+  const a = await gatewayWithTokens(t)
   await a.ask("track", { as: "x", topic: "room", key: "ada", meta: {} })
   await shows(await open(a.url), "#refusal", "wants a token")
   await shows(await open(a.url + "/?token=x"), "#refusal", "does not accept the token")
@@ -221,7 +231,7 @@ test("the page works on a phone, and is small", async t => {
   let bytes = html.length
   for (const [, file] of html.matchAll(/(?:href|src)="([\w.]+\.(?:js|css|svg))"/g)) bytes += (await (await fetch(`${a.url}/${file}`)).arrayBuffer()).byteLength
   assert.ok(bytes > 10_000 && bytes < 100_000, `${bytes} bytes`)
-  const page = await open(a.url, { viewport: { width: 360, height: 740 } })
+  const page = await open(a.url, phone)
   await shows(page, "#health", "1 node, up")
   // Joins by keyboard only.
   await page.focus("#name")
@@ -229,6 +239,163 @@ test("the page works on a phone, and is small", async t => {
   await until(async () => (await names(page)).startsWith("guest-"), "joined by keyboard")
   const wide = await page.evaluate(() => document.documentElement.scrollWidth > document.documentElement.clientWidth)
   assert.equal(wide, false, "nothing is wider than the screen")
+})
+
+test("a page whose gateway drains says that it has no connection, and what becomes of Update and Leave", async t => {
+  const a = await gateway()
+  t.after(() => a.stop())
+  const options = ["--name", "b", "--seed", a.ready.listen, "--http", `127.0.0.1:${await freePort()}`]
+  let b = await Program.start(options)
+  t.after(() => b.stop())
+  const ada = await open(b.url), eve = await open(b.url)
+  for (const [page, name] of [[ada, "ada"], [eve, "eve"]]) await join(page, name, "room")
+  await until(async () => await listed(a, "room") === "ada online,eve online", "both have joined")
+  await shows(ada, "#health", "All 2 nodes up")
+
+  await b.ask("drain", { lease: "5min" })
+  for (const page of [ada, eve]) await shows(page, "#attention", "no connection (the node is draining)")
+  assert.equal(await text(ada, "#health"), "Not connected")
+  await ada.selectOption("#status", "busy")
+  await ada.click("#enter")
+  await shows(ada, "#join-state", "There is no connection. When it is back, you will be busy in room.")
+  await eve.click("#leave")
+  await shows(eve, "#join-state", "There is no connection, so room may list you for a while.")
+
+  await b.kill("SIGINT")
+  b = await Program.start(options)
+  await shows(ada, "#join-state", "You are in room as ada.")
+  for (const page of [ada, eve]) await shows(page, "#health", "All 2 nodes up")
+  await until(async () => await listed(a, "room") === "ada busy,eve online", "ada is back, and the drain keeps eve")
+  // The presence that Ada had before the drain is hidden, and must not count.
+  const { nodes } = await (await fetch(b.url + "/api/cluster")).json()
+  assert.deepEqual(nodes.map(x => x.presences), [0, 2])
+  await shows(ada, "#nodes", "bup2")
+})
+
+test("a change of status is neither a join nor a leave", async t => {
+  const a = await gateway()
+  t.after(() => a.stop())
+  const b = await Program.start(["--name", "b", "--seed", a.ready.listen])
+  t.after(() => b.stop())
+  const page = await open(a.url)
+  await shows(page, "#health", "All 2 nodes up")
+  await join(page, "ada", "room")
+  for (const status of ["online", "busy", "away", "online", "busy", "away"]) {
+    await page.selectOption("#status", status)
+    await page.click("#enter")
+    await until(async () => await listed(b, "room") === "ada " + status, status)
+  }
+  for (const where of [a, b]) {
+    const { joins, leaves } = await (await fetch(where.url + "/api/cluster")).json() // The plot shows their rates.
+    assert.deepEqual({ joins, leaves }, { joins: 1, leaves: 0 })
+  }
+})
+
+test("a second click or key press on Leave does not join again", async t => {
+  const a = await gateway()
+  t.after(() => a.stop())
+  const page = await open(a.url)
+  const twice = [() => page.dblclick("#leave"), async () => { await page.press("#leave", "Enter"); await page.keyboard.press("Enter") }]
+  for (const leave of twice) {
+    await join(page, "ada", "room")
+    await shows(page, "#join-state", "You are in room as ada.")
+    await leave()
+    await until(async () => /You (left|are in)/.test(await text(page, "#join-state")), "the reply")
+    assert.equal(await text(page, "#join-state"), "You left.")
+    await until(async () => await listed(a, "room") === "", "she has left")
+  }
+})
+
+test("the links of the footer carry the token, and leave the page open", async t => {
+  const a = await gatewayWithTokens(t)
+  const page = await open(asEve(a))
+  await page.click("#enter")
+  await shows(page, "#join-state", "You are in room:lobby as eve.")
+  for (const [link, field] of [["rooms", "fullest"], ["cluster", "nodes"], ["health", "status"]]) {
+    const [tab] = await Promise.all([page.context().waitForEvent("page", { timeout: 60_000 }), page.click(`footer a:text("${link}")`)])
+    await shows(tab, "body", `"${field}":`)
+    await tab.close()
+  }
+  assert.equal(await text(page, "#join-state"), "You are in room:lobby as eve.")
+})
+
+test("an empty cluster, a removal and a ban are told in plain words", async t => {
+  const a = await gatewayWithTokens(t)
+  const backend = token({ topics: { "*": ["backend", "disconnect"] } }, { secret })
+  const call = async (method, route, body) =>
+    assert.equal((await fetch(`${a.url}/api/${route}?token=${backend}`, { method, body })).status, 202)
+  const page = await open(asEve(a))
+  await shows(page, "#summary", "Nobody is here yet")
+  assert.match(await text(page, "#nobody"), /^Nobody is in any room/)
+  await a.ask("track", { as: "x", topic: "room:lobby", key: "ada", meta: {} })
+  await shows(await open(`${a.url}/?token=${token({ topics: { other: ["read"] } }, { secret })}`), "#nobody", "your token")
+  const enter = async () => {
+    await page.click("#enter")
+    await shows(page, "#topic-count", "2 people")
+  }
+
+  await enter()
+  await call("DELETE", "topics/room:lobby/connections/eve")
+  await shows(page, "#join-state", "The backend has removed you from room:lobby.")
+  await shows(page, "#topic-count", "1 person")
+
+  await enter()
+  await call("PUT", "topics/room:lobby/bans/eve", '{"ttl":"1h"}')
+  await shows(page, "#join-state", "You are banned from room:lobby")
+  await shows(page, "#nobody", "You are banned from room:lobby")
+  assert.deepEqual([await text(page, "#topic-count"), await names(page), await page.title()], ["", "", "room:lobby"])
+  await call("DELETE", "topics/room:lobby/bans/eve")
+  await shows(page, "#topic-count", "1 person")
+
+  // A page that only watches is told, too.
+  await page.reload()
+  await until(async () => await names(page) === "ada" && await text(page, "#health") === "1 node, up", "the list")
+  await call("PUT", "topics/room:lobby/bans/eve", '{"ttl":"1h"}')
+  await shows(page, "#nobody", "You are banned from room:lobby")
+  await call("PUT", "bans/eve", '{"ttl":"1h"}')
+  await shows(page, "#refusal-title", "You are banned")
+})
+
+test("a reload and a second tab keep the name and the room", async t => {
+  const a = await gateway()
+  t.after(() => a.stop())
+  await a.ask("track_many", { as: "x", topic: "full", keys: [0, 5] })
+  const page = await open(a.url), guest = await page.inputValue("#name")
+  const has = async (tab, name, room) => {
+    await shows(tab, "#health", "1 node, up")
+    assert.deepEqual([await tab.inputValue("#name"), await tab.inputValue("#topic"), await text(tab, "#topic-title")], [name, room, room])
+  }
+  await page.reload()
+  await has(page, guest, "full")
+  await join(page, "ada", "quiet")
+  const second = await page.context().newPage()
+  await second.goto(a.url)
+  await has(second, "ada", "quiet")
+  await second.click('#topics button:has-text("full")')
+  for (const [tab, room] of [[page, "quiet"], [second, "full"]]) {
+    await tab.reload()
+    await has(tab, "ada", room)
+  }
+})
+
+test("on a phone or a tablet, all rooms can be reached, and the form and the people are on the first screen", async t => {
+  const a = await gateway()
+  t.after(() => a.stop())
+  await a.ask("track_many", { as: "x", topic: "hall", keys: [0, 60] })
+  for (let i = 1; i < 43; ++i) await a.ask("track", { as: "x", topic: `room:${i}`, key: "ada" })
+  for (const options of [phone, { viewport: { width: 820, height: 1180 } }]) {
+    const page = await open(a.url, options)
+    await shows(page, "#topic-count", "60 people")
+    for (const part of ["#enter", "#people li"]) {
+      const bottom = await page.$eval(part, x => x.getBoundingClientRect().bottom)
+      assert.ok(bottom < options.viewport.height, `${part} ends at ${bottom} px`)
+    }
+    await page.click("#more-topics")
+    await until(async () => await page.locator("#topics button").count() === 43, "all rooms")
+    await page.click("#topics li:last-child button")
+    await shows(page, "#topic-count", "1 person")
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), "nothing is wider than the screen")
+  }
 })
 
 test("the pictures of the README", { skip: !process.env.ROLLCALL_SCREENSHOTS }, async t => {
