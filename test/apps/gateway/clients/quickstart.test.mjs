@@ -1,4 +1,5 @@
-// The quickstart of docs/web/browsers.md, in a real browser. Only its ports are replaced.
+// The quickstart of docs/web/browsers.md, in a real browser, while the gateways of
+// docs/web/first-steps.md are still running. Only the ports are replaced.
 import test from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
@@ -6,7 +7,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSy
 import { tmpdir } from "node:os"
 import { dirname, resolve } from "node:path"
 import { chromium } from "playwright-core"
-import { freePort, gateway, member, until } from "./harness.mjs"
+import { Program, freePort, gateway, member, until } from "./harness.mjs"
 import { manualBlocks } from "./identity.mjs"
 
 const executablePath = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
@@ -16,9 +17,18 @@ if (!executablePath) {
 }
 
 test("two tabs of the quickstart list each other, and a hidden tab reconnects", async t => {
-  const folder = mkdtempSync(tmpdir() + "/rollcall-"), ports = { 4000: await freePort(), 8080: await freePort() }
+  const folder = mkdtempSync(tmpdir() + "/rollcall-"), ports = {}
+  for (const port of [4000, 4001, 4002, 4003, 8080]) ports[port] = await freePort()
+  const printed = (heading, page) => manualBlocks(heading, page).map(x => x.replace(/400\d|8080/g, port => ports[port]))
   t.after(() => rmSync(folder, { recursive: true }))
-  const [html, script] = manualBlocks("Quickstart", "web/browsers.md").map(x => x.replace(/4000|8080/g, port => ports[port]))
+  const [html, script] = printed("Quickstart", "web/browsers.md")
+  writeFileSync(folder + "/secret", "0123456789abcdef0123456789abcdef")
+  const earlier = [...printed("Join from a browser", "web/first-steps.md").join("").matchAll(/^\$ rollcall gateway (.*)/gm)]
+  assert.equal(earlier.length, 2)
+  for (const [, options] of earlier) {
+    const x = await Program.start(options.replace(/secret$/, folder + "/secret").split(" "))
+    t.after(() => x.stop())
+  }
   writeFileSync(folder + "/index.html", html)
   const [install, ...commands] = script.split("\n")
   assert.equal(install, "npm install phoenix@" + JSON.parse(readFileSync("package.json")).dependencies.phoenix)
@@ -36,12 +46,13 @@ test("two tabs of the quickstart list each other, and a hidden tab reconnects", 
   const browser = await chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-gpu", "--disable-background-networking"] })
   t.after(() => browser.close())
   const [ada, bob] = await Promise.all(["Ada", "<b>Bob"].map(async name => {
-    const page = await browser.newPage()
+    const page = await browser.newPage({ viewport: { width: 360, height: 740 }, isMobile: true })
     await page.on("dialog", x => x.accept(name)).goto(url)
     return page
   }))
   const shows = (page, text) => until(async () => await page.textContent("p") === text, text)
   for (const page of [ada, bob]) await shows(page, "Online: <b>Bob, Ada")
+  assert.equal(await ada.evaluate("innerWidth"), 360, "a phone does not shrink the page")
   await bob.close()
   await shows(ada, "Online: Ada")
 
@@ -51,6 +62,7 @@ test("two tabs of the quickstart list each other, and a hidden tab reconnects", 
   stopShell()
   const http = `127.0.0.1:${ports[4000]}`
   await until(() => fetch(`http://${http}/health`).then(() => false, () => true), "the gateway is gone")
+  await shows(ada, "Online: unknown (not connected)")
   const next = await gateway("--http", http, "--origin", url, "--max-listed", "10")
   t.after(() => next.stop())
   await member(next, "room:1", "Eve")
@@ -60,4 +72,7 @@ test("two tabs of the quickstart list each other, and a hidden tab reconnects", 
   await shows(ada, "Online: 22")
   await next.ask("kill", { as: "crowd" })
   await shows(ada, "Online: Ada, Eve")
+
+  await fetch(next.url + "/api/topics/room:1/bans/Ada", { method: "PUT", body: '{"ttl":"1h"}' })
+  await until(async () => /^Online: unknown \(.*banned/.test(await ada.textContent("p")), "the reason")
 })
