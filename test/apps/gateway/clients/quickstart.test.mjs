@@ -62,7 +62,7 @@ test("two tabs of the quickstart list each other, and a hidden tab reconnects", 
   stopShell()
   const http = `127.0.0.1:${ports[4000]}`
   await until(() => fetch(`http://${http}/health`).then(() => false, () => true), "the gateway is gone")
-  await shows(ada, "Online: unknown (not connected)")
+  await until(async () => /^Online: unknown \(connection_/.test(await ada.textContent("p")), "the error")
   const next = await gateway("--http", http, "--origin", url, "--max-listed", "10")
   t.after(() => next.stop())
   await member(next, "room:1", "Eve")
