@@ -26,6 +26,7 @@ const flags = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-ru
 
 let browser
 test.before(async () => { browser = await driver.launch({ executablePath: chromium, args: flags }) })
+test.afterEach(() => Promise.all(browser.contexts().map(x => x.close()))) // Their pages would keep reconnecting.
 test.after(() => browser.close())
 
 // Opens the page. `errors` gets what its scripts report.
