@@ -158,16 +158,20 @@ void list_sender::send_state(const room_listener& x, encoded_states& states) {
   if (!is_whole) x.who->send({x.head, encode_diff(later), true});
 }
 
-void list_sender::send_count(const summary& news, std::size_t count,
-                             const gatherer::changes& changes, const profiles* known) {
-  const bool first = !news.count;
-  const bool changed = news.joined + news.left != 0 || news.count != count;
-  json_writer out;
-  out.open('{').member("listed", false).member("count", count);
-  out.member("joined", news.joined).member("left", news.left);
-  out.member("more", news.truncated);
-  out.raw_member("changes", diff_json(changes.joins, changes.leaves, known)).close('}');
-  const auto tail = share(encode_tail(topic_, "presence_count", out.text()));
+void list_sender::send_count(const summary& news, size now, const gatherer::changes& changes,
+                             const profiles* known) {
+  const bool first = !news.was_counted;
+  const bool changed = news.joined + news.left != 0 || news.truncated;
+  shared_text complete, incomplete; // Each is encoded on first use.
+  const auto tail = [&](bool more) {
+    auto& text = more ? incomplete : complete;
+    if (text) return text;
+    json_writer out;
+    out.open('{').member("listed", false).member("count", now.presences).member("keys", now.keys);
+    out.member("joined", news.joined).member("left", news.left).member("more", more);
+    out.raw_member("changes", diff_json(changes.joins, changes.leaves, known)).close('}');
+    return text = share(encode_tail(topic_, "presence_count", out.text()));
+  };
   for (auto& x : listeners_) {
     if (x.progress.is_muted()) continue;
     if (first) x.progress.require_state();
@@ -176,10 +180,10 @@ void list_sender::send_count(const summary& news, std::size_t count,
       continue;
     if (leave_behind(x, missed_a_count)) continue;
     x.progress.advance_to(recent_.newest());
+    const bool is_its_first = x.progress.satisfy();
     // realtime-js ignores `presence_count`, and would show its last list forever.
-    if (x.progress.satisfy() && x.realtime)
-      x.who->send({x.head + too_many_to_list_tail(topic_), nullptr});
-    x.who->send({x.head, tail, missed_a_count});
+    if (is_its_first && x.realtime) x.who->send({x.head + too_many_to_list_tail(topic_), nullptr});
+    x.who->send({x.head, tail(news.truncated || is_its_first || missed_a_count), missed_a_count});
   }
 }
 

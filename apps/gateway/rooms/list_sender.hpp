@@ -16,7 +16,6 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,8 +26,12 @@ public:
   /// What listeners of a topic that is too large to list have yet to be told.
   struct summary {
     std::size_t joined = 0, left = 0;
-    bool truncated = false;           ///< Some of the changes are left out.
-    std::optional<std::size_t> count; ///< This was sent last. It is empty if the topic was listed.
+    bool truncated = false;   ///< Some of the changes are left out.
+    bool was_counted = false; ///< The last flush was a count.
+  };
+
+  struct size {
+    std::size_t presences = 0, keys = 0;
   };
 
   /// The references must outlive this object. `on_new_profiles` asks for a call of `send_changes`.
@@ -40,14 +43,19 @@ public:
   /// Returns null without a `fetch` handler.
   room_profiles* member_profiles() const noexcept { return profiles_.get(); }
 
+  const member_list& members() const noexcept { return members_; }
+  /// Returns true if the listener has been sent all changes of `members`.
+  bool is_current(const room_listener& x) const { return x.progress.is_at(recent_.newest()); }
+
   /// Replaces the list. All listeners get it with the next changes.
   void assign(std::vector<presence>);
   /// Drops the list, because the topic is too large.
   void clear();
   /// `count` is the number of presences in the topic.
   void send_changes(gatherer::changes, std::size_t count);
-  /// Requires that the list has been dropped.
-  void send_count(const summary&, std::size_t count, const gatherer::changes&, const profiles*);
+  /// Requires that the list has been dropped. `more` is true for each listener that has not got the
+  /// count before this one.
+  void send_count(const summary&, size, const gatherer::changes&, const profiles*);
 
 private:
   /// Each is encoded on first use.

@@ -1,14 +1,16 @@
 // The presences of a topic as its listeners have them.
 //
-// The tracker's table is ahead of the diffs that are still on their way to the gateway. A state
-// that is read from the table therefore does not fit the diffs that follow it. This list is built
-// from the same diffs, so a state made of it always fits.
+// The tracker's table is ahead of the diffs that are still on their way to the gateway. A state or
+// a page that is read from the table therefore does not fit the diffs that follow it. This list is
+// built from the same diffs, so whatever is made of it fits.
 //
 // Pure.
 #pragma once
 
 #include "gateway/rooms/gatherer.hpp"
 
+#include <functional>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,6 +28,11 @@ public:
   using entry_map = std::map<std::pair<std::string, ref>, details>; ///< by key, then ref
 
   const entry_map& entries() const noexcept { return entries_; }
+  std::size_t keys() const noexcept { return keys_; }
+  /// Returns the first entry of a later key.
+  entry_map::const_iterator after(const std::string& key) const {
+    return entries_.lower_bound({key + '\0', ref{}});
+  }
   bool has_key(const std::string& key) const {
     const auto found = entries_.lower_bound({key, ref{}});
     return found != entries_.end() && found->first.first == key;
@@ -39,20 +46,48 @@ public:
     return all;
   }
 
-  void clear() noexcept { entries_.clear(); }
-  void assign(std::vector<presence> all) {
+  void clear() noexcept {
     entries_.clear();
-    for (auto& x : all)
-      entries_.emplace_hint(entries_.end(), entry_map::key_type{std::move(x.key), x.ref},
-                            details{std::move(x.meta), x.prev_ref});
+    keys_ = 0;
+  }
+  /// Requires distinct refs.
+  void assign(std::vector<presence> all) {
+    clear();
+    for (auto& x : all) {
+      const auto at =
+          entries_.emplace_hint(entries_.end(), entry_map::key_type{std::move(x.key), x.ref},
+                                details{std::move(x.meta), x.prev_ref});
+      if (is_alone(at)) ++keys_;
+    }
   }
   void apply(const gatherer::changes& changes) {
-    for (const auto& x : changes.leaves) entries_.erase({x.key, x.ref});
-    for (const auto& x : changes.joins) entries_[{x.key, x.ref}] = {x.meta, x.prev_ref};
+    for (const auto& x : changes.leaves) {
+      const auto at = entries_.find({x.key, x.ref});
+      if (at == entries_.end()) continue;
+      if (is_alone(at)) --keys_;
+      entries_.erase(at);
+    }
+    for (const auto& x : changes.joins) {
+      const auto [at, is_new] =
+          entries_.insert_or_assign({x.key, x.ref}, details{x.meta, x.prev_ref});
+      if (is_new && is_alone(at)) ++keys_;
+    }
   }
 
 private:
+  /// Returns true if no other entry has its key.
+  bool is_alone(entry_map::const_iterator at) const {
+    const auto& key = at->first.first;
+    const auto next = std::next(at);
+    return (at == entries_.begin() || std::prev(at)->first.first != key)
+           && (next == entries_.end() || next->first.first != key);
+  }
+
   entry_map entries_;
+  std::size_t keys_ = 0;
 };
+
+/// Gets null if its client does not listen to the topic any more.
+using list_reader = std::function<void(const member_list*)>;
 
 } // namespace rollcall::gateway

@@ -67,10 +67,6 @@ void append_all(std::string& out, const std::vector<presence>& all, const profil
   by_key.close();
 }
 
-presence_list::iterator begin_of_page(const presence_list& all, std::string_view after) {
-  return after.empty() ? all.begin() : all.upper_bound(after);
-}
-
 } // namespace
 
 void append_meta(std::string& out, meta_view data, const ref& now,
@@ -105,35 +101,38 @@ std::string diff_json(const std::vector<presence>& joins, const std::vector<pres
   return out;
 }
 
-std::vector<std::string> page_keys(const presence_list& all, std::string_view after,
+std::vector<std::string> page_keys(const member_list& all, const std::string& after,
                                    std::size_t limit) {
   std::vector<std::string> keys;
-  for (auto i = begin_of_page(all, after); i != all.end(); ++i) {
-    const auto p = *i;
-    if (!keys.empty() && keys.back() == p.key()) continue;
+  for (auto i = all.after(after); i != all.entries().end(); ++i) {
+    const auto& key = i->first.first;
+    if (!keys.empty() && keys.back() == key) continue;
     if (keys.size() == limit) break;
-    keys.emplace_back(p.key());
+    keys.push_back(key);
   }
   return keys;
 }
 
-page page_json(const presence_list& all, std::string_view after, std::size_t limit,
-               const profiles* known) {
-  page result;
-  result.presences.clear();
-  grouped by_key(result.presences, known);
-  for (auto i = begin_of_page(all, after); i != all.end(); ++i) {
-    const auto p = *i;
-    const bool full = by_key.keys() == limit || result.presences.size() >= most_page_bytes;
-    if (full && p.key() != by_key.key()) {
-      result.next = by_key.key();
-      break;
-    }
-    by_key.add(p.key(), p.meta(), p.ref(), p.prev_ref());
+std::string page_json(const member_list& all, const std::string& after, std::size_t limit,
+                      const profiles* known) {
+  std::string out = R"({"presences":)";
+  grouped by_key(out, known);
+  auto i = all.after(after);
+  for (; i != all.entries().end(); ++i) {
+    const auto& [id, x] = *i;
+    const bool full = by_key.keys() == limit || out.size() >= most_page_bytes;
+    if (full && id.first != by_key.key()) break;
+    by_key.add(id.first, x.meta.view(), id.second, x.prev_ref);
   }
   by_key.close();
-  result.keys = by_key.keys();
-  return result;
+  out += R"(,"next":)";
+  if (i == all.entries().end())
+    out += "null";
+  else
+    append_json_string(out, spell_exactly(by_key.key()));
+  out += R"(,"count":)" + std::to_string(all.entries().size());
+  out += R"(,"keys":)" + std::to_string(all.keys()) + "}";
+  return out;
 }
 
 } // namespace rollcall::gateway

@@ -2,13 +2,12 @@
 //
 //     {"ada":{"metas":[{"status":"here","phx_ref":"…","phx_ref_prev":"…"}]}}
 //
-// Pure. Accepts presences and views of a snapshot.
+// Pure.
 #pragma once
 
 #include "gateway/rooms/member_list.hpp"
 #include "rollcall/gateway_options.hpp"
 #include "rollcall/presence.hpp"
-#include "rollcall/presence_list.hpp"
 
 #include <cstddef>
 #include <string>
@@ -32,15 +31,11 @@ std::string diff_json(const std::vector<presence>& joins, const std::vector<pres
 /// A page ends after this many bytes, and a whole key: a meta may have 64 KiB.
 inline constexpr std::size_t most_page_bytes = 1024 * 1024;
 
-struct page {
-  std::string presences = "{}"; ///< grouped by key
-  std::string next;             ///< the last key of the page; empty for the last page
-  std::size_t keys = 0;
-};
-/// Returns at most `limit` keys after the key `after` (empty: from the first one).
-page page_json(const presence_list&, std::string_view after, std::size_t limit,
-               const profiles* = nullptr);
+/// Returns the reply to `presence_list`, with at most `limit` keys after the key `after` (empty:
+/// from the first one).
+std::string page_json(const member_list&, const std::string& after, std::size_t limit,
+                      const profiles*);
 /// Returns the keys that such a page may have.
-std::vector<std::string> page_keys(const presence_list&, std::string_view after, std::size_t limit);
+std::vector<std::string> page_keys(const member_list&, const std::string& after, std::size_t limit);
 
 } // namespace rollcall::gateway

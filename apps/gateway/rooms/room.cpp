@@ -62,6 +62,11 @@ bool room::remove_listener(const recipient& who) {
   listeners_.remove(*x);
   who.drop_events(&events_);
   --context_.count.listeners;
+  // Later, because the connection may be ending.
+  if (auto waiting = readers_.extract(&who))
+    context_.env.post([all = std::move(waiting.mapped())] {
+      for (const auto& read : all) read(nullptr);
+    });
   return got_diff;
 }
 
@@ -74,8 +79,33 @@ void room::on_drained(const recipient& who, bool has_turn) {
   if (x == nullptr) return;
   events_.report_missed_events(*x);
   if (!x->progress.on_drained(has_turn)) return;
-  if (summary_.count) x->progress.miss_count();
+  if (summary_.was_counted) x->progress.miss_count();
   schedule();
+}
+
+// -- pages -----------------------------------------------------------------------------
+
+void room::read_list(const recipient& who, list_reader read) {
+  const auto* x = listeners_.find(who);
+  if (x == nullptr) return read(nullptr);
+  if (const auto* all = list_for(*x); all != nullptr && !readers_.contains(&who)) return read(all);
+  readers_[&who].push_back(std::move(read));
+  if (phase_ == phase::counting && !paged_) resubscribe();
+}
+
+const member_list* room::list_for(const room_listener& x) const {
+  const bool gets_no_changes = x.progress.is_muted();
+  if (phase_ == phase::listing)
+    return gets_no_changes || list_.is_current(x) ? &list_.members() : nullptr;
+  // While a count waits for profiles, `paged_` is ahead of it. A listener that is behind need not
+  // wait, since its next count has `more`.
+  const bool is_at_hand = phase_ == phase::counting && paged_ && !fetching_;
+  return is_at_hand && (gets_no_changes || !x.progress.needs_state()) ? &*paged_ : nullptr;
+}
+
+void room::serve_readers() {
+  for (auto& [who, all] : std::exchange(readers_, {}))
+    for (auto& read : all) read_list(*who, std::move(read));
 }
 
 // -- the tracker -----------------------------------------------------------------------
@@ -88,13 +118,24 @@ void room::subscribe() {
 
 void room::unsubscribe() { context_.env.presences().unsubscribe(topic_, subscription_); }
 
+// Only a new subscription gives a state that fits the diffs after it.
+void room::resubscribe() {
+  unsubscribe();
+  subscribe();
+}
+
 void room::on_state(std::vector<presence> all) {
-  count_ = all.size();
+  size_ = {all.size(), 0};
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (i == 0 || all[i].key != all[i - 1].key) ++size_.keys;
   pending_.clear();
   ++states_;
   if (is_large()) {
     drop_list();
+    summary_.truncated = true;
+    if (paged_ || !readers_.empty()) paged_.emplace().assign(std::move(all));
   } else {
+    paged_.reset();
     phase_ = phase::listing;
     list_.assign(std::move(all));
     summary_ = {};
@@ -109,10 +150,12 @@ void room::drop_list() {
 
 void room::on_diff(const topic_diff& x) {
   if (phase_ == phase::subscribing) return; // it belongs to an earlier subscription
-  count_ = count_ + x.joins.size() - x.leaves.size();
+  size_.presences = size_.presences + x.joins.size() - x.leaves.size();
+  for (const auto& one : x.joins) size_.keys += one.first ? 1 : 0;
+  for (const auto& one : x.leaves) size_.keys -= one.last ? 1 : 0;
   summary_.joined += x.joins.size();
   summary_.left += x.leaves.size();
-  if (phase_ == phase::listing
+  if (phase_ == phase::listing || paged_
       || pending_.size() + x.joins.size() + x.leaves.size() <= max_changes_in_count)
     pending_.add(x);
   else
@@ -126,11 +169,11 @@ void room::on_diff(const topic_diff& x) {
 // send its state again and again.
 bool room::is_large() const noexcept {
   const auto limit = context_.options.max_listed;
-  return count_ > (summary_.count ? limit - limit / 10 : limit);
+  return size_.presences > (summary_.was_counted ? limit - limit / 10 : limit);
 }
 
 millis room::window() const noexcept {
-  return window_of(count_, listeners_.size(), context_.options.window);
+  return window_of(size_.presences, listeners_.size(), context_.options.window);
 }
 
 // A client that `request_gate` has admitted early gets its list when the gateway has caught up.
@@ -162,46 +205,46 @@ void room::flush() {
   flush_due_ = false;
   if (phase_ == phase::subscribing || fetching_) return; // the response schedules a flush
   if (is_large()) return flush_count();
-  if (phase_ == phase::counting) {
-    // Only a new subscription gives a state that fits the diffs after it.
-    unsubscribe();
-    return subscribe();
-  }
+  if (phase_ == phase::counting) return resubscribe();
   list_.member_profiles() ? send_with_profiles(pending_.take()) : send_changes(pending_.take());
 }
 
 void room::send_changes(gatherer::changes changes) {
   last_flush_ = context_.env.now();
   summary_ = {};
-  list_.send_changes(std::move(changes), count_);
+  list_.send_changes(std::move(changes), size_.presences);
+  serve_readers();
 }
 
 void room::flush_count() {
   drop_list();
-  if (pending_.size() > max_changes_in_count) {
-    pending_.clear();
+  const bool has_too_many = pending_.size() > max_changes_in_count;
+  auto changes = pending_.take();
+  if (paged_) paged_->apply(changes);
+  if (has_too_many) {
+    changes = {};
     summary_.truncated = true;
   }
-  const auto changes = pending_.take();
-  const auto news = std::exchange(summary_, {0, 0, false, count_});
+  const auto news = std::exchange(summary_, {.was_counted = true});
   if (!list_.member_profiles() || changes.joins.empty())
-    return send_count(news, count_, changes, nullptr);
+    return send_count(news, size_, changes, nullptr);
   std::vector<std::string> keys;
   for (const auto& x : changes.joins)
     if (keys.empty() || keys.back() != x.key) keys.push_back(x.key);
   fetch(context_, keys,
-        [weak = weak_from_this(), news, count = count_, changes](const profiles* found) {
+        [weak = weak_from_this(), news, size = size_, changes](const profiles* found) {
           if (const auto self = weak.lock())
             self->after_fetch(self->phase_ != phase::listing,
-                              [&] { self->send_count(news, count, changes, found); });
+                              [&] { self->send_count(news, size, changes, found); });
         });
   fetching_ = true;
 }
 
-void room::send_count(const list_sender::summary& news, std::size_t count,
+void room::send_count(const list_sender::summary& news, list_sender::size size,
                       const gatherer::changes& changes, const profiles* known) {
   last_flush_ = context_.env.now();
-  list_.send_count(news, count, changes, known);
+  list_.send_count(news, size, changes, known);
+  serve_readers();
 }
 
 // -- profiles --------------------------------------------------------------------------

@@ -4,6 +4,9 @@
 // Changes are collected for a window that grows with members × listeners. In a topic with more than
 // `max_listed` members, listeners get `presence_count` instead.
 //
+// A listener reads its pages from the list as of the last flush that it was sent, so the changes
+// that follow add up. A topic that is too large to list has such a list only once a page is read.
+//
 // Thread-safety: the gateway's thread only.
 #pragma once
 
@@ -14,8 +17,11 @@
 #include "gateway/rooms/list_sender.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 namespace rollcall::gateway {
@@ -34,6 +40,8 @@ public:
   /// The client has read on, so it gets what it missed. `has_turn`: it does so even if its other
   /// topics have filled its queue again by then.
   void on_drained(const recipient&, bool has_turn);
+  /// Calls the reader once, now or when the listener has caught up.
+  void read_list(const recipient&, list_reader);
   std::vector<recipient*> sessions() const { return listeners_.sessions(); }
   std::size_t listeners() const noexcept { return listeners_.size(); }
   event_fanout& events() noexcept { return events_; }
@@ -54,6 +62,7 @@ private:
     counting,    ///< The topic is too large to list. When it has shrunk, the room subscribes again.
   };
 
+  void resubscribe();
   void drop_list();
   bool is_large() const noexcept;
   millis window() const noexcept;
@@ -65,8 +74,11 @@ private:
   void after_fetch(bool is_current, const std::function<void()>& send);
   void send_changes(gatherer::changes);
   void flush_count();
-  void send_count(const list_sender::summary&, std::size_t count, const gatherer::changes&,
+  void send_count(const list_sender::summary&, list_sender::size, const gatherer::changes&,
                   const profiles*);
+  /// Returns null unless the listener's next changes will continue the list that is at hand.
+  const member_list* list_for(const room_listener&) const;
+  void serve_readers();
 
   context& context_;
   load_control& load_;
@@ -78,9 +90,12 @@ private:
   std::uint64_t subscription_ = 0;
   phase phase_ = phase::subscribing;
   std::uint64_t states_ = 0; ///< calls of `on_state`
-  std::size_t count_ = 0;    ///< presences after the last diff
+  list_sender::size size_;   ///< after the last diff
   gatherer pending_;         ///< changes since the last flush
   list_sender::summary summary_;
+  /// In the phase `counting`, the members as of the last flush, if pages are read.
+  std::optional<member_list> paged_;
+  std::unordered_map<const recipient*, std::vector<list_reader>> readers_; ///< These wait.
 
   instant last_flush_{};
   bool flush_due_ = false;

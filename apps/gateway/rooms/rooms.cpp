@@ -49,6 +49,13 @@ void rooms::on_drained(const recipient& who, const std::string& topic, bool has_
   if (auto* x = find(topic)) x->on_drained(who, has_turn);
 }
 
+void rooms::read_list(const recipient& who, const std::string& topic, list_reader read) {
+  if (auto* x = find(topic))
+    x->read_list(who, std::move(read));
+  else
+    read(nullptr);
+}
+
 void rooms::keep_events(transport& to, const std::string& topic) {
   if (auto* x = find(topic)) to.keep_events(&x->events());
 }

@@ -8,6 +8,7 @@
 #include "gateway/channels/client.hpp"
 #include "gateway/load/load_control.hpp"
 #include "gateway/rooms/held_events.hpp"
+#include "gateway/rooms/member_list.hpp"
 #include "gateway/rooms/recipient.hpp"
 
 #include <memory>
@@ -29,6 +30,7 @@ public:
   bool unlisten(const recipient&, const std::string& topic);
   void show_presences(const recipient&, const std::string& topic);
   void on_drained(const recipient&, const std::string& topic, bool has_turn);
+  void read_list(const recipient&, const std::string& topic, list_reader);
   /// The events of the topic that wait for that client are delivered even after `unlisten`.
   void keep_events(transport&, const std::string& topic);
   /// A room is kept without listeners while presences linger in it, to notice their successors.

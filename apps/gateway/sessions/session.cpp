@@ -1,10 +1,8 @@
 #include "gateway/sessions/session.hpp"
 
-#include "base/text.hpp"
 #include "gateway/rooms/fetch.hpp"
 #include "gateway/rooms/presence_json.hpp"
 #include "gateway/rooms/rooms.hpp"
-#include "json/names.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -25,6 +23,9 @@ using delay_end = std::chrono::duration<std::chrono::steady_clock::rep, std::rat
 /// How long after leaving a topic a client may still have diffs of it to read: twice the default
 /// `send_timeout`.
 constexpr std::chrono::seconds unread_diff_time{60};
+/// A client may ask for a page in each of its channels as it joins them. The default of
+/// `max_channels` is 100.
+constexpr std::size_t max_waiting_pages = 128;
 
 constexpr const char* tracker_behind_text =
     "the tracker is too far behind, so joins are rejected: check that no handler blocks, or add "
@@ -310,11 +311,15 @@ void session::answered(channel_id channel, std::uint64_t number, const answer::o
 
 void session::on(list_page& x) {
   if (!context_.caught_up || !context_.env.presences().is_running())
-    return send({encode_reply(x.join_ref, x.ref, x.topic, false,
-                              reason("unavailable", "the gateway is not ready: try again")),
-                 nullptr});
+    return reject(x, reason("unavailable", "the gateway is not ready: try again"));
+  if (waiting_pages_ >= max_waiting_pages)
+    return reject(x, reason("limit_reached", "too many pages are waiting: await their replies"));
   if (!context_.options.fetch) return answer_page(x, nullptr);
-  auto keys = page_keys(context_.env.presences().list(x.topic), x.after, x.limit);
+  with_list(x, [this, x](const member_list& all) { fetch_for_page(x, all); });
+}
+
+void session::fetch_for_page(const list_page& x, const member_list& all) {
+  const auto keys = page_keys(all, x.after, x.limit);
   if (keys.empty()) return answer_page(x, nullptr);
   const auto own_keys = client_.keys_in(x.topic);
   fetch(context_, keys, [weak = weak_from_this(), x, own_keys](const profiles* found) {
@@ -327,15 +332,26 @@ void session::on(list_page& x) {
 }
 
 void session::answer_page(const list_page& x, const profiles* known) {
-  const auto all = context_.env.presences().list(x.topic);
-  const auto page = page_json(all, x.after, x.limit, known);
-  std::string response = R"({"presences":)" + page.presences + R"(,"next":)";
-  if (page.next.empty())
-    response += "null";
-  else
-    append_json_string(response, spell_exactly(page.next));
-  response += R"(,"count":)" + std::to_string(all.size()) + "}";
-  send({encode_reply(x.join_ref, x.ref, x.topic, true, response), nullptr});
+  with_list(x, [this, x, copy = known != nullptr ? *known : profiles{}](const member_list& all) {
+    const auto page = page_json(all, x.after, x.limit, &copy);
+    send({encode_reply(x.join_ref, x.ref, x.topic, true, page), nullptr});
+  });
+}
+
+void session::with_list(const list_page& x, std::function<void(const member_list&)> f) {
+  ++waiting_pages_;
+  auto read = [weak = weak_from_this(), x, f = std::move(f)](const member_list* all) {
+    const auto self = weak.lock();
+    if (!self) return;
+    --self->waiting_pages_;
+    if (all != nullptr) return f(*all);
+    self->reject(x, reason("unmatched topic"));
+  };
+  table_.topics_.read_list(*this, x.topic, std::move(read));
+}
+
+void session::reject(const list_page& x, const std::string& why) {
+  send({encode_reply(x.join_ref, x.ref, x.topic, false, why), nullptr});
 }
 
 void session::on(close_connection& x) { close(x.code, x.why); }

@@ -6,10 +6,12 @@
 
 #include "gateway/basics/transport.hpp"
 #include "gateway/channels/client.hpp"
+#include "gateway/rooms/member_list.hpp"
 #include "gateway/rooms/recipient.hpp"
 #include "gateway/sessions/rejoin_grace.hpp"
 #include "gateway/sessions/session_table.hpp"
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -98,7 +100,11 @@ private:
   bool rejects_joins();
   void on(broadcast&);
   void on(list_page&);
+  void fetch_for_page(const list_page&, const member_list&);
   void answer_page(const list_page&, const profiles*);
+  /// Calls `f` when the list is at hand, or rejects the request if its channel ends before.
+  void with_list(const list_page&, std::function<void(const member_list&)> f);
+  void reject(const list_page&, const std::string& why);
   void on(close_connection&);
   void on(const renewed&) { begin(); }
   void on(const ask_application& x) { table_.ask(id_, x); }
@@ -115,6 +121,7 @@ private:
   bool is_absent_ = false;
   std::map<std::string, start_tracking> held_tracks_; ///< by topic
   std::size_t open_tracks_ = 0;
+  std::size_t waiting_pages_ = 0;
   instant tracked_at_ = instant::min();
   instant::duration known_frozen_time_{0};
   update_queue::sender waiting_updates_{this};

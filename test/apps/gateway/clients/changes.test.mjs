@@ -265,3 +265,15 @@ test.describe("server-sent events", { concurrency: true }, () => {
     assert.equal(new Set((await stream.state("start")).map(x => x.key)).size, 5000)
   })
 })
+
+test("a stream has both halves of each brief visit, so it also continues a list that was read over HTTP", async t => {
+  const a = await started(t, gateway())
+  const request = http.get(a.url + "/api/changes?topic=room")
+  t.after(() => request.destroy())
+  const { next, state } = eventsOf((await once(request, "response"))[0])
+  await state("start")
+  const ada = { as: "ada", topic: "room", key: "ada" }, replies = []
+  for (let i = 0; i < 50; ++i) replies.push(a.ask("track", ada), a.ask("update", { ...ada, meta: { i } }), a.ask("untrack", ada))
+  await Promise.all(replies)
+  for (let i = 0; i < replies.length; ++i) assert.equal((await next()).name, ["join", "update", "leave"][i % 3])
+})

@@ -4,7 +4,8 @@ import assert from "node:assert/strict"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { RealtimeClient } from "@supabase/realtime-js"
-import { Presence, WebSocket, connect, gateway, join, keys, metric, patience, raw, token, until } from "./harness.mjs"
+import { Presence, WebSocket, connect, gateway, join, keys, metric, named, patience, push, raw, token, until } from "./harness.mjs"
+import { manualBlocks } from "./identity.mjs"
 import { exitAfterTests, three } from "./network.mjs"
 
 exitAfterTests()
@@ -30,6 +31,82 @@ test("diffs for a channel that was left do not stay in the list of the next one"
   const haunted = Presence.syncDiff(Presence.syncState({}, states()[0]), stale[4])
   assert.deepEqual(Object.keys(haunted), ["eve"])
   assert.deepEqual(Object.keys(Presence.syncState(haunted, states()[1])), [])
+})
+
+// Runs the manual's recipe in a room of 12 users. `shown` returns the refs that it has shown last.
+async function largeRoom(t) {
+  const a = await gateway("--max-listed", "5", "--update-rate", "10000")
+  t.after(() => a.stop())
+  await a.ask("track_many", { as: "crowd", topic: "hall", keys: [0, 12] })
+  const socket = connect(a), channel = socket.channel("hall", { track: false })
+  t.after(() => socket.disconnect())
+  let shown = ""
+  const read = new Function("channel", "show", manualBlocks("Follow a large room", "web/browsers.md")[0] + "return read")(
+    channel, byRef => { shown = [...byRef.keys()].sort().join() })
+  channel.join()
+  // A marker comes last, so a list that has it has had all changes.
+  const isRight = async marker => {
+    const { ref } = await a.ask("track", { as: marker, topic: "hall", key: marker })
+    await until(() => shown.includes(ref), "the marker")
+    assert.equal(shown, (await a.ask("list", { topic: "hall" })).presences.map(x => x.ref).sort().join())
+    await a.ask("kill", { as: marker })
+  }
+  const readPage = () => new Promise(resolve => read().receive("ok", resolve))
+  await until(() => channel.state === "joined", "the join")
+  await readPage()
+  return { a, socket, channel, readPage, isRight }
+}
+
+for (const change of ["a leave", "an update"])
+  test(`a page and the later changes add up, although ${change} undoes what the page has seen`, async t => {
+    const { a, readPage, isRight } = await largeRoom(t)
+    const ada = { as: "ada", topic: "hall", key: "ada" }
+    for (let round = 0; round < 20; ++round) {
+      await a.ask("track", ada)
+      await readPage()
+      await a.ask(change === "a leave" ? "untrack" : "update", { ...ada, meta: { round } })
+      await isRight("marker" + round)
+      await a.ask("untrack", ada)
+    }
+  })
+
+test("a page of a large room is read again after a reconnect and after a burst", async t => {
+  const { a, socket, channel, isRight } = await largeRoom(t)
+  await new Promise(resolve => socket.disconnect(resolve))
+  await a.ask("untrack", { as: "crowd", topic: "hall", key: "k3" })
+  socket.connect()
+  await until(() => channel.state === "joined", "the rejoin")
+  await isRight("first")
+  await a.ask("track_many", { as: "burst", topic: "hall", keys: [100, 200] })
+  await a.ask("kill", { as: "burst" })
+  await isRight("second")
+})
+
+test("counts and pages have the number of keys, and null asks for the first page", async t => {
+  const a = await gateway("--max-listed", "5")
+  t.after(() => a.stop())
+  const client = await raw(a), socket = connect(a)
+  t.after(() => socket.disconnect())
+  client.say("1", "1", "hall", "phx_join", { track: false })
+  const { channel, reply } = join(socket, "hall", { track: false })
+  await reply
+  const has = async (count, users) => {
+    const { ok: page } = await until(async () => {
+      const x = await push(channel, "presence_list", { after: null, limit: 1 })
+      assert.equal(x.error, undefined)
+      return x.ok.count === count && x
+    }, `${count} presences`)
+    assert.deepEqual([Object.keys(page.presences), page.next, page.keys], [["k0"], "k0", users])
+    if (count > 5) assert.equal((await until(() => named(client, "presence_count").findLast(x => x.count === count), "the count")).keys, users)
+  }
+  await a.ask("track_many", { as: "phones", topic: "hall", keys: [0, 4] })
+  await has(4, 4)
+  await a.ask("track_many", { as: "laptops", topic: "hall", keys: [0, 7] })
+  await has(11, 7)
+  await a.ask("update", { as: "laptops", topic: "hall", key: "k6", meta: { away: true } })
+  await a.ask("untrack", { as: "laptops", topic: "hall", key: "k5" })
+  await a.ask("kill", { as: "phones" })
+  await has(6, 6)
 })
 
 test("a long-poll response that is lost on its way is sent again", async t => {

@@ -70,6 +70,9 @@ test("two tabs of the quickstart list each other, and a hidden tab reconnects", 
 
   await next.ask("track_many", { as: "crowd", topic: "room:1", keys: [0, 20] })
   await shows(ada, "Online: 22")
+  await next.ask("track_many", { as: "tabs", topic: "room:1", keys: [0, 21] }) // second tabs, and one more user
+  await shows(ada, "Online: 23")
+  await next.ask("kill", { as: "tabs" })
   await next.ask("kill", { as: "crowd" })
   await shows(ada, "Online: Ada, Eve")
 
