@@ -1,5 +1,7 @@
 #include "program/commands/feed.hpp"
 
+#include "actors/basics/access.hpp"
+#include "actors/directory/pool.hpp"
 #include "actors/subscriptions/combined_diff.hpp"
 #include "json/names.hpp"
 #include "json/writer.hpp"
@@ -13,6 +15,8 @@ namespace rollcall::tool {
 
 namespace {
 
+using locked_topic = actors::roster_reads::locked_topic;
+
 std::string diff_line(const topic_diff& d) {
   json_writer out;
   out.open('{').member("event", "diff").member("topic", spell_name(d.topic)).key("joins");
@@ -23,11 +27,23 @@ std::string diff_line(const topic_diff& d) {
   return out.take();
 }
 
-/// Returns the changes from `told` to `now`, by topic.
-diff difference(const std::map<ref, presence>& told, std::vector<presence> now) {
-  std::vector<presence> before;
-  before.reserve(told.size());
-  for (const auto& [name, p] : told) before.push_back(p);
+bool selects(const selector& x, const std::string& topic) {
+  return x.what == selection::all
+         || (x.what == selection::topic ? topic == x.text : topic.starts_with(x.text));
+}
+
+/// Returns them in order of topic and key.
+std::vector<presence> presences_in(const actors::roster_table& table,
+                                   const std::vector<std::string>& topics) {
+  std::vector<presence> result;
+  for (const auto& topic : topics)
+    for (const auto& [key, all] : table.presences_of(topic))
+      for (const auto& x : all) result.push_back({topic, key, x.who, x.meta, x.ref, x.prev_ref});
+  return result;
+}
+
+/// Returns the changes from `before` to `now`, by topic.
+diff difference(std::vector<presence> before, std::vector<presence> now) {
   for (auto* state : {&before, &now})
     std::sort(state->begin(), state->end(), [](const presence& a, const presence& b) {
       return std::tie(a.topic, a.key, a.ref) < std::tie(b.topic, b.key, b.ref);
@@ -39,7 +55,7 @@ diff difference(const std::map<ref, presence>& told, std::vector<presence> now) 
 } // namespace
 
 feed::feed(line_output& out, const tracker& from, selector what)
-    : out_(out), what_(std::move(what)), parts_(from.pool_size()) {
+    : out_(out), tracker_(from), what_(std::move(what)), parts_(from.pool_size()) {
   if (what_.what != selection::topic) return;
   // Only the shard that owns the topic has presences of it.
   for (auto& x : parts_) x.complete = true;
@@ -52,24 +68,27 @@ subscription_callbacks feed::callbacks(const std::shared_ptr<feed>& self) {
       [self](std::uint32_t shard, const diff& d) { self->changed(shard, d); }};
 }
 
-bool feed::answer(const arguments& to, std::chrono::milliseconds timeout) {
+bool feed::answer(const arguments& to, const subscription& from,
+                  std::chrono::milliseconds timeout) {
+  const auto claims = actors::access::pool_of(tracker_)->subscriptions().find({}, from.id());
   std::unique_lock lock(mutex_);
+  if (claims && !claims->empty()) claim_ = claims->front();
   const bool all = complete_.wait_for(lock, timeout, [this] {
     return std::all_of(parts_.begin(), parts_.end(), [](const part& x) { return x.complete; });
   });
   if (!all) return false;
-  std::map<std::string, std::vector<const presence*>> topics;
+  std::map<std::string, std::vector<presence>> topics;
   if (what_.what == selection::topic) topics[what_.text]; // present even if the topic is empty
   for (const auto& x : parts_)
-    for (const auto& [join, p] : x.told) topics[p.topic].push_back(&p);
+    for (const auto& topic : x.told.topics()) topics[topic] = presences_in(x.told, {topic});
   auto out = begin_answer(to);
   out.key("presences").open('{');
   for (auto& [topic, presences] : topics) {
-    std::sort(presences.begin(), presences.end(), [](const presence* a, const presence* b) {
-      return std::tie(a->key, a->ref) < std::tie(b->key, b->ref);
+    std::sort(presences.begin(), presences.end(), [](const presence& a, const presence& b) {
+      return std::tie(a.key, a.ref) < std::tie(b.key, b.ref);
     });
     out.key(spell_name(topic)).open('[');
-    for (const auto* p : presences) append(out, *p);
+    for (const auto& p : presences) append(out, p);
     out.close(']');
   }
   out.close('}').close('}');
@@ -87,9 +106,40 @@ void feed::close() {
 void feed::state(std::uint32_t shard, const std::vector<presence>& presences) {
   std::lock_guard guard(mutex_);
   if (closed_ || shard >= parts_.size()) return;
-  for (const auto& d : difference(parts_[shard].told, presences)) tell(shard, d);
-  parts_[shard].complete = true;
+  auto& x = parts_[shard];
+  const auto missed = [&] { return difference(presences_in(x.told, x.told.topics()), presences); };
+  auto changes = missed();
+  if (tell_undone(shard, changes)) changes = missed();
+  for (const auto& d : changes) tell(shard, d);
+  // A driver that counts a topic after each diff must do so once more.
+  for (const auto& topic : std::exchange(x.counted, {})) tell(shard, {topic, {}, {}});
+  x.complete = true;
   complete_.notify_all();
+}
+
+std::uint64_t feed::resyncs_of(std::size_t shard) const {
+  const auto claim = claim_.lock();
+  return claim ? claim->resyncs.of(shard) : 0;
+}
+
+bool feed::tell_undone(std::uint32_t shard, const diff& changes) {
+  auto& x = parts_[shard];
+  for (const auto& d : changes) locked_topic{x.reads, d.topic}.forget(d);
+  bool has_told = false;
+  for (const auto& topic : x.reads.topics()) {
+    const auto undone =
+        locked_topic{x.reads, topic}.take_undone(resyncs_of(shard), tracker_.list(topic));
+    auto before = presences_in(x.told, {topic}), shown = before;
+    std::erase_if(shown, [&](const presence& p) {
+      return std::ranges::binary_search(undone.leaves, p.ref, {}, &presence::ref);
+    });
+    shown.insert(shown.end(), undone.joins.begin(), undone.joins.end());
+    for (const auto& d : difference(std::move(before), std::move(shown))) {
+      tell(shard, d);
+      has_told = true;
+    }
+  }
+  return has_told;
 }
 
 void feed::changed(std::uint32_t shard, const diff& changes) {
@@ -99,11 +149,69 @@ void feed::changed(std::uint32_t shard, const diff& changes) {
 }
 
 void feed::tell(std::uint32_t shard, const topic_diff& d) {
-  auto& told = parts_[shard].told;
-  // Leaves first: after a rebirth, presences join again with the same refs.
-  for (const auto& p : d.leaves) told.erase(p.ref);
-  for (const auto& p : d.joins) told.insert_or_assign(p.ref, p);
+  auto& x = parts_[shard];
+  x.told.apply(d);
+  if ((x.sizes[d.topic] += d.joins.size() - d.leaves.size()) == 0) x.sizes.erase(d.topic);
+  locked_topic{x.reads, d.topic}.forget(d);
+  x.counted.erase(d.topic);
   if (answered_) out_.write(diff_line(d));
+}
+
+// -- reads of commands -----------------------------------------------------------------
+
+live_read::live_read(const tracker& from, const std::vector<feed*>& all,
+                     std::optional<std::string> topic)
+    : tracker_(from), topic_(std::move(topic)) {
+  for (auto* x : all) {
+    if (topic_ && !selects(x->what_, *topic_)) continue;
+    feeds_.push_back(x);
+    locks_.emplace_back(x->mutex_);
+  }
+}
+
+presence_list live_read::list(const std::optional<std::string>& key) {
+  const auto& topic = topic_.value();
+  const auto shard = tracker_.shard_of(topic);
+  const auto resyncs = [&] {
+    std::vector<std::uint64_t> result;
+    for (const auto* x : feeds_) result.push_back(x->resyncs_of(shard));
+    return result;
+  };
+  for (;;) {
+    const auto before = resyncs();
+    auto all = key ? tracker_.get_by_key(topic, *key) : tracker_.list(topic);
+    if (before != resyncs()) continue; // It is unknown whether that state is older than the list.
+    for (std::size_t i = 0; i < feeds_.size(); ++i) {
+      auto& x = feeds_[i]->parts_[shard];
+      locked_topic{x.reads, topic}.record(key, all, x.told.presences_of(topic), before[i]);
+    }
+    return all;
+  }
+}
+
+std::size_t live_read::count() {
+  const auto size = tracker_.count(topic_.value());
+  note_size(*topic_, size);
+  return size;
+}
+
+std::map<std::string, std::size_t> live_read::topics() {
+  auto all = tracker_.topics();
+  for (const auto& [topic, size] : all) note_size(topic, size);
+  for (auto* to : feeds_)
+    for (auto& x : to->parts_)
+      for (const auto& [topic, size] : x.sizes)
+        if (!all.contains(topic)) x.counted.insert(topic);
+  return all;
+}
+
+void live_read::note_size(const std::string& topic, std::size_t size) {
+  for (auto* to : feeds_) {
+    if (!selects(to->what_, topic)) continue;
+    auto& x = to->parts_[tracker_.shard_of(topic)];
+    const auto told = x.sizes.find(topic);
+    if (size != (told == x.sizes.end() ? 0 : told->second)) x.counted.insert(topic);
+  }
 }
 
 } // namespace rollcall::tool

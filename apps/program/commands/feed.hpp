@@ -4,6 +4,9 @@
 // before the states of all shards are included in the answer, and a later state is reported
 // as a diff, so a driver only has to handle diffs.
 //
+// A command such as `list` reads the tracker, which is ahead of the feed. If it has shown a change
+// that a later state has undone, the feed reports both (roster_reads.hpp).
+//
 // Backpressure: the callbacks of the subscription block here while our output is not read. The
 // shard then treats the feed as a slow subscriber, and sends the state in place of the diffs
 // that it missed.
@@ -11,6 +14,8 @@
 // Threads: callbacks in a thread for callbacks, all other functions in the session.
 #pragma once
 
+#include "actors/subscriptions/roster_reads.hpp"
+#include "actors/subscriptions/roster_table.hpp"
 #include "rollcall/subscription.hpp"
 #include "rollcall/tracker.hpp"
 #include "program/commands/arguments.hpp"
@@ -22,8 +27,14 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
+
+namespace rollcall::actors {
+struct subscription_claim;
+}
 
 namespace rollcall::tool {
 
@@ -36,27 +47,62 @@ public:
 
   /// Waits for the states of all shards, then writes the answer and enables the events. Returns
   /// false when the time is up.
-  bool answer(const arguments& to, std::chrono::milliseconds timeout);
+  bool answer(const arguments& to, const subscription&, std::chrono::milliseconds timeout);
   /// The feed writes no line after this.
   void close();
 
 private:
+  friend class live_read;
+
+  /// Returns the number of states that the shard has taken in place of diffs.
+  std::uint64_t resyncs_of(std::size_t shard) const;
+  /// Reports the changes that a command has shown, and that are not among these changes up to a new
+  /// state. Returns false if there are none.
+  bool tell_undone(std::uint32_t shard, const diff&);
   void state(std::uint32_t shard, const std::vector<presence>&);
   void changed(std::uint32_t shard, const diff&);
   /// Stores the change, and reports it if the answer was written.
   void tell(std::uint32_t shard, const topic_diff&);
 
   struct part {
-    bool complete = false;        ///< its first state was received
-    std::map<ref, presence> told; ///< a ref names one join in the whole cluster
+    bool complete = false; ///< its first state was received
+    actors::roster_table told;
+    std::map<std::string, std::size_t> sizes; ///< of the topics in `told`
+    actors::roster_reads reads;
+    /// The topics for which a command has shown another size, and that have had no diff since.
+    std::set<std::string> counted;
   };
 
   line_output& out_;
+  const tracker tracker_;
   const selector what_;
+  std::weak_ptr<actors::subscription_claim> claim_;
   std::mutex mutex_;
   std::condition_variable complete_;
   bool answered_ = false, closed_ = false;
   std::vector<part> parts_; // by shard
+};
+
+/// Reads the tracker for a command, and tells the feeds what it has shown. They write nothing while
+/// it exists, so create it before the reply's `line_output::place`.
+class live_read {
+public:
+  /// Without a topic, it concerns all feeds.
+  live_read(const tracker&, const std::vector<feed*>&, std::optional<std::string> topic);
+
+  // These require a topic.
+  presence_list list(const std::optional<std::string>& key = {});
+  std::size_t count();
+
+  std::map<std::string, std::size_t> topics();
+
+private:
+  void note_size(const std::string& topic, std::size_t);
+
+  const tracker& tracker_;
+  const std::optional<std::string> topic_;
+  std::vector<feed*> feeds_;
+  std::vector<std::unique_lock<std::mutex>> locks_;
 };
 
 } // namespace rollcall::tool
