@@ -65,6 +65,7 @@ struct gossip::impl {
   void on(const timer_due&);
   void on(const frame_in&);
   void on(const flip_a_bit&);
+  void count_changes(const crdt::changes&);
   void finish();
   void finish_syncs();
 
@@ -85,6 +86,19 @@ struct gossip::impl {
   bool closed = false; ///< said bye
 };
 
+/// An update is reported as a leave and a join, but nobody comes or goes.
+void gossip::impl::count_changes(const crdt::changes& all) {
+  std::uint64_t joins = 0, updates = 0;
+  for (const auto& x : all)
+    if (x.join)
+      ++joins;
+    else if (x.why == leave_reason::updated)
+      ++updates;
+  updates = std::min(updates, joins); // A successor may have left before it arrived.
+  ctx_.stats.joins += joins - updates;
+  ctx_.stats.leaves += all.size() - joins - updates;
+}
+
 /// Ends the step: the flush if it is due, one piece of sweeping, and what the shell must do.
 void gossip::impl::finish() {
   sender_.finish_step();
@@ -95,8 +109,7 @@ void gossip::impl::finish() {
   if (drains_.is_drained()) claims_.stop_waiting();
 
   std::erase_if(ctx_.out.reports, [](const report& r) { return r.changes.empty(); });
-  for (auto& r : ctx_.out.reports)
-    for (auto& c : r.changes) ++(c.join ? ctx_.stats.joins : ctx_.stats.leaves);
+  for (const auto& r : ctx_.out.reports) count_changes(r.changes);
   ctx_.out.frames = ctx_.box.take();
   if (closed) return; // by this step
   leaves_.finish_step();
