@@ -99,8 +99,8 @@ void channel_events::list(const frame& f, const topic_access& access, instant no
   const auto* payload = parsed.if_object();
   if (payload == nullptr) return wrong(not_an_object);
   list_page page{f.topic, f.join_ref, f.ref, {}, 100};
-  if (const auto* after = payload->if_contains("after")) {
-    if (!after->is_string()) return wrong("after must be a string");
+  if (const auto* after = payload->if_contains("after"); after != nullptr && !after->is_null()) {
+    if (!after->is_string()) return wrong("after must be a string or null");
     page.after = read_spelling(after->get_string().subview());
   }
   if (const auto* limit = payload->if_contains("limit")) {
