@@ -103,6 +103,8 @@ private:
   outcome updated(const arguments&, const update_reply&);
   outcome set_blocked(arguments&, bool blocked);
 
+  live_read begin_read(std::optional<std::string> topic = {});
+
   struct subscribed {
     std::shared_ptr<feed> to;
     subscription handle;

@@ -118,7 +118,7 @@ session::outcome session::subscribe(arguments& in) {
   auto to = std::make_shared<feed>(out_, tracker_, which);
   auto handle = tracker_.subscribe(which, feed::callbacks(to));
   if (!handle) return to_refusal(handle.error());
-  if (!to->answer(in, state_timeout)) {
+  if (!to->answer(in, *handle, state_timeout)) {
     to->close();
     handle->cancel();
     return refusal{"timed_out", "a shard did not send its state in time: subscribe again"};

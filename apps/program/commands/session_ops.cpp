@@ -160,6 +160,13 @@ session::outcome session::kill(arguments& in) {
   return ok(in);
 }
 
+live_read session::begin_read(std::optional<std::string> topic) {
+  std::vector<feed*> all;
+  all.reserve(feeds_.size());
+  for (const auto& [name, x] : feeds_) all.push_back(x.to.get());
+  return {tracker_, all, std::move(topic)};
+}
+
 template <class Read>
 session::outcome session::answer_list(const arguments& in, Read presences) {
   line_output::place answer(out_);
@@ -175,7 +182,8 @@ session::outcome session::list(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
   if (auto why = bad_topic(topic)) return why;
-  return answer_list(in, [&] { return tracker_.list(topic); });
+  auto read = begin_read(topic);
+  return answer_list(in, [&] { return read.list(); });
 }
 
 session::outcome session::dirty_list(arguments& in) {
@@ -191,25 +199,28 @@ session::outcome session::get_by_key(arguments& in) {
   if (auto why = bad_topic(topic)) return why;
   if (key.empty() || key.size() > format_limits.max_key_bytes)
     return to_refusal(errc::bad_key);
-  return answer_list(in, [&] { return tracker_.get_by_key(topic, key); });
+  auto read = begin_read(topic);
+  return answer_list(in, [&] { return read.list(key); });
 }
 
 session::outcome session::count(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
   if (auto why = bad_topic(topic)) return why;
+  auto read = begin_read(topic);
   line_output::place answer(out_);
   auto out = begin_answer(in);
-  out.member("count", tracker_.count(topic)).member("keys", tracker_.count_keys(topic)).close('}');
+  out.member("count", read.count()).member("keys", tracker_.count_keys(topic)).close('}');
   answer.fill(out.take());
   return std::nullopt;
 }
 
 session::outcome session::topics(arguments& in) {
+  auto read = begin_read();
   line_output::place answer(out_);
   auto out = begin_answer(in);
   out.key("topics").open('{');
-  for (const auto& [topic, n] : tracker_.topics()) out.member(spell_name(topic), n);
+  for (const auto& [topic, n] : read.topics()) out.member(spell_name(topic), n);
   out.close('}').close('}');
   answer.fill(out.take());
   return std::nullopt;
