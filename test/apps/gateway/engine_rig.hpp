@@ -123,6 +123,7 @@ public:
   std::size_t disk_operations = 0, appended_bytes = 0;
   std::deque<answer> unanswered; ///< tracks and updates
   std::vector<meta> updates;     ///< all that have reached the tracker
+  std::vector<presence> state;   ///< of each new subscription
   std::size_t untracks = 0, announcements = 0;
   std::uint64_t last_subscription = 0;
   bool has_tracker = true, finds_leases = true, announces_bans = false;
@@ -189,7 +190,7 @@ private:
   void untrack(member_id, std::string, std::string) override { ++untracks; }
   void subscribe(std::string topic, std::uint64_t id) override {
     last_subscription = id;
-    post([this, topic, id] { logic->topics->on_state(topic, id, {}); });
+    post([this, topic, id] { logic->topics->on_state(topic, id, state); });
   }
   void unsubscribe(std::string, std::uint64_t) override {}
   void track_lease(std::string, std::string, meta, millis, lease_answer to) override {

@@ -253,7 +253,13 @@ TEST_CASE("bans: one overtakes a page of the list that waits for profiles") {
   host a{'a', {}, o};
   browser ada{a, {}, grant_of_banned_test("ada")};
   ada.join("room");
-  a.show("room", "bob", "b");
+  presence bob;
+  bob.key = "bob";
+  a.logic->on_diff({{"room", {{bob}}, {}}});
+  a.advance(100ms);
+  std::exchange(fetches, {}).at(0)({});
+  a.settle();
+  ada.frames.clear();
   ada.push("room", "presence_list");
   a.logic->banning.submit("room", "ada", 1h);
   std::exchange(fetches, {}).at(0)({});
