@@ -246,8 +246,10 @@ void page::on_track_reply(channel& x, const gateway::frame& f) {
 }
 
 void page::update(const std::string& topic) {
-  if (is_present(topic) && channels_.at(topic).state == phase::joined)
-    push_meta(topic, channels_.at(topic));
+  if (!is_present(topic) || channels_.at(topic).state != phase::joined) return;
+  auto& x = channels_.at(topic);
+  push_meta(topic, x);
+  if (x.paged) read_page(topic, x); // It meets a change that no count has told yet.
 }
 
 void page::send_event(const std::string& topic) {
@@ -326,6 +328,9 @@ void page::on_frame(const std::string& text) {
     if (stage_.options.bug != canary::silent_loss) x.told_at = stage_.now();
   } else if (f.ref == x.track_ref) {
     on_track_reply(x, f);
+  } else if (f.ref == x.page_ref) {
+    if (const auto reply = f.parse_payload(); reply.at("status") == "ok")
+      x.paged = refs_in(reply.at("response").at("presences"));
   } else if (f.ref != x.join_ref || (x.state == phase::errored && f.event != "phx_close")) {
     return;
   } else if (f.event == "phx_close") {
@@ -374,6 +379,7 @@ void page::on_presence(channel& x, gateway::frame& f) {
   if (has_profiles_ && f.event != "presence_count") note_profiles(x, f);
   if (f.event == "presence_count") {
     x.count = f.parse_payload().at("count").to_number<std::size_t>();
+    if (dialect_ == dialect::phoenix) follow_count(x, f);
   } else if (f.event == "presence_diff") {
     if (x.synced_ref != x.join_ref)
       x.pending_diffs.push_back(f.parse_payload());
@@ -382,12 +388,36 @@ void page::on_presence(channel& x, gateway::frame& f) {
   } else {
     x.synced_ref = x.join_ref;
     x.count.reset();
+    x.paged.reset();
+    x.page_ref.clear();
     x.refs = refs_in(f.parse_payload());
     if (const auto& home = *connection_->home();
         stage_.options.bug == canary::state_from_table && home.running())
       x.refs = refs_in(stage_.nodes.presences(home.node(), f.topic));
     for (const auto& diff : std::exchange(x.pending_diffs, {})) apply_diff(x.refs, diff);
   }
+}
+
+void page::read_page(const std::string& topic, channel& x) {
+  x.page_ref = next_ref();
+  push(topic, x, "presence_list", R"({"limit":1000})", x.page_ref);
+}
+
+void page::follow_count(channel& x, const gateway::frame& f) {
+  const auto count = f.parse_payload();
+  if (count.at("more") == true) {
+    x.paged.reset();
+    return read_page(f.topic, x);
+  }
+  if (!x.paged) return;
+  for (const auto& [ref, key] : refs_in(count.at("changes").at("leaves")))
+    if (x.paged->erase(ref) == 0) stage_.fail("G1: the page of " + key_ + " lacks " + ref);
+  for (const auto& one : refs_in(count.at("changes").at("joins")))
+    if (!x.paged->insert(one).second) stage_.fail("G1: the page of " + key_ + " is ahead");
+  std::set<std::string> keys;
+  for (const auto& [ref, key] : *x.paged) keys.insert(key);
+  if (x.paged->size() != x.count || keys.size() != count.at("keys").to_number<std::size_t>())
+    stage_.fail("G1: the page of " + key_ + " and its changes do not add up to the count");
 }
 
 void page::record(const std::string& topic, const std::string& fields) const {
@@ -524,6 +554,7 @@ void page::check_at_rest() const {
       stage_.fail("G1: " + who + " shows " + std::to_string(x.count.value_or(x.refs.size()))
                   + " presences that differ from the " + std::to_string(truth.size())
                   + " real ones");
+    if (x.paged && *x.paged != truth) stage_.fail("G1: " + who + " has a wrong page");
     for (const auto& [ref, has_profile] : x.has_profile)
       if (!has_profile && !x.count && x.refs.contains(ref))
         stage_.fail("G19: " + who + " lacks the profile of " + x.refs.at(ref));

@@ -74,7 +74,9 @@ private:
     bool after_state = false;         ///< the last frame was a state
     std::string track_ref;            ///< realtime-js: of its `track`, until that has succeeded
     std::map<std::string, instant> wrong_since; ///< where the list differs from that of the node
-    std::optional<client_judge> judge;          ///< of the present join
+    std::string page_ref;                       ///< of its last `presence_list`
+    std::optional<std::map<std::string, std::string>> paged; ///< that page, with the later changes
+    std::optional<client_judge> judge;                       ///< of the present join
     // -- events
     instant admitted_at{0}, joined_at{0};
     instant told_at{-1}; ///< when it was last told of missed events
@@ -86,6 +88,8 @@ private:
   void on_reply(const std::string& topic, channel&, const gateway::frame&);
   void note_profiles(channel&, const gateway::frame&) const;
   void on_presence(channel&, gateway::frame&);
+  void read_page(const std::string& topic, channel&);
+  void follow_count(channel&, const gateway::frame&);
   void judge(channel&, const gateway::frame&) const;
   void on_event(const channel&, const gateway::frame&);
   void join(const std::string& topic, channel&);
