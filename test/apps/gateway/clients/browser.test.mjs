@@ -342,8 +342,8 @@ test("an empty cluster, a removal and a ban are told in plain words", async t =>
 
   await enter()
   await call("PUT", "topics/room:lobby/bans/eve", '{"ttl":"1h"}')
-  await shows(page, "#join-state", "You are banned from room:lobby")
-  await shows(page, "#nobody", "You are banned from room:lobby")
+  await shows(page, "#join-state", "You are banned from room:lobby until ")
+  await shows(page, "#nobody", "You are banned from room:lobby until ")
   assert.deepEqual([await text(page, "#topic-count"), await names(page), await page.title()], ["", "", "room:lobby"])
   await call("DELETE", "topics/room:lobby/bans/eve")
   await shows(page, "#topic-count", "1 person")
@@ -352,9 +352,9 @@ test("an empty cluster, a removal and a ban are told in plain words", async t =>
   await page.reload()
   await until(async () => await names(page) === "ada" && await text(page, "#health") === "1 node, up", "the list")
   await call("PUT", "topics/room:lobby/bans/eve", '{"ttl":"1h"}')
-  await shows(page, "#nobody", "You are banned from room:lobby")
+  await shows(page, "#nobody", "You are banned from room:lobby until ")
   await call("PUT", "bans/eve", '{"ttl":"1h"}')
-  await shows(page, "#refusal-title", "You are banned")
+  await shows(page, "#refusal-title", "You are banned until ")
 })
 
 test("a reload and a second tab keep the name and the room", async t => {
