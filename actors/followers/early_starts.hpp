@@ -21,8 +21,8 @@ public:
     return bytes / max_credits <= limits_.subscriber_credit_bytes;
   }
   /// Such a diff counts for as long as somebody holds the result.
-  std::shared_ptr<void> hand_out(const diff& copy, std::size_t followers) {
-    return unread_.add(memory_of(copy) + mailbox_bytes(followers));
+  std::shared_ptr<void> hand_out(std::size_t bytes, std::size_t followers) {
+    return unread_.add(bytes + mailbox_bytes(followers));
   }
 
   /// Returns true, and counts them, if that many presences may be copied without a pause.

@@ -22,7 +22,7 @@ void follower_feed::open(const crdt::presence_table& table, diff since_restart) 
     const auto& who = *subscriptions_.find(id);
     auto* const group = who.group;
     if (group == nullptr || !with_copies_.emplace(group->id(), group).second) continue;
-    group->restart();
+    group->restart(*this);
     if (group->empty()) {
       with_copies_.erase(group->id());
       subscriptions_.group_of(who) = nullptr;
@@ -54,16 +54,16 @@ void follower_feed::start(subscriber& who) {
       || who.claim->state != subscription_claim::status::confirmed)
     return;
   auto& group = subscriptions_.group_of(who);
-  if (!group) group = std::make_shared<follower_group>(who.id, limits_, who.claim->interval);
+  if (!group) group = std::make_shared<follower_group>(who.id, limits_, who.interval());
   if (group->is_paced()) {
     group->add_in_turn(who);
     return await_turn(*group);
   }
-  note_addition(*group);
+  open_group(*group);
   with_newcomers_.try_emplace(group->id(), group.get());
   group->add(who, *table_, *this);
   ++receivers_;
-  if (expected_.contains(who.who.id())) expect_in(*group, who.who.id());
+  flush_unless_crowd(*group); // Earlier newcomers may have started.
 }
 
 void follower_feed::remove(subscriber& who) {
@@ -89,23 +89,34 @@ void follower_feed::catch_up(subscriber& who) {
 }
 
 bool follower_feed::has_work() const {
-  if (!additions_.empty() || !unmerged_cost_.empty() || allowance_.has_taken_time()) return true;
+  if (!open_.empty() || !unmerged_cost_.empty() || allowance_.has_taken_time()) return true;
   return std::ranges::any_of(with_waiting_, [](const auto& entry) {
     return entry.second->can_start() || entry.second->can_catch_up();
   });
 }
 
+void follower_feed::open_waiting() {
+  for (const auto& [id, group] : with_waiting_)
+    if (group->can_start()) open_group(*group);
+}
+
 // A catch-up may take as long as the copy of a state, so each group gets one at a time.
 void follower_feed::serve() {
-  for (const auto& [id, group] : with_waiting_)
-    if (group->can_start()) note_addition(*group);
-  flush();
   unmerged_cost_.clear();
   allowance_.renew_time();
-  std::erase_if(with_newcomers_, [](const auto& entry) { return !entry.second->has_newcomers(); });
   for (const auto& [id, group] : with_waiting_)
     if (group->can_catch_up()) group->catch_up(*this);
   std::erase_if(with_waiting_, [](const auto& entry) { return !entry.second->has_waiting(); });
+}
+
+void follower_feed::stop() {
+  std::set<std::uint64_t> served;
+  for (const auto id : subscriptions_.ids()) {
+    auto* const group = subscriptions_.find(id)->group;
+    if (group == nullptr || !served.insert(group->id()).second) continue;
+    group->send_collected(*this);
+    group->catch_up_all(*this);
+  }
 }
 
 void follower_feed::forget_copies() {
@@ -125,7 +136,7 @@ void follower_feed::serve_paced(millis now) {
   while (!turns_.empty() && turns_.begin()->first.first <= now) {
     auto& group = *turns_.extract(turns_.begin()).mapped();
     turn_of_.erase(group.id());
-    if (!group.next_turn()) continue; // Its changes have cancelled out.
+    if (!group.next_turn()) continue; // Those who waited for it have gone.
     group.take_turn(*table_, *this, now);
     await_turn(group);
   }
@@ -135,26 +146,28 @@ void follower_feed::serve_paced(millis now) {
 // -- batches --------------------------------------------------------------------------
 
 // A merged diff loses the order of its changes, so a group gets single diffs while they are cheap.
-void follower_feed::add(follower_group& group, const shared_diff& changes, bool may_wait) {
+void follower_feed::add(follower_group& group, const shared_diff& changes) {
   if (group.is_paced()) {
     group.add_in_turn(*changes);
     return await_turn(group);
   }
-  keep_moves_in_order(group.id(), *changes);
-  group.add(changes, *this);
-  if ((unmerged_cost_[group.id()] += group.receivers()) > limits_.batch) {
-    note_addition(group);
-    crowds_.try_emplace(group.id(), &group);
-    if (may_wait) merged_.push_back(group.id());
-  } else {
-    group.send_batch(*this);
-    additions_.push_back(group.id());
+  if ((unmerged_cost_[group.id()] += group.receivers()) > limits_.batch) make_crowd(group);
+  if (!crowds_.contains(group.id())) {
+    group.add(changes, ++now_);
+    return group.flush(*this);
   }
-  if (!may_wait) flush_group(group.id());
+  keep_moves_in_order(group, *changes);
+  group.add(changes, ++now_);
+  is_full_ |= group.is_full();
 }
 
-/// A batch keeps no order between topics. So it ends if a key joins one topic and leaves another.
-void follower_feed::keep_moves_in_order(std::uint64_t group, const diff& changes) {
+void follower_feed::cut(std::string_view topic) {
+  if (has_crowd()) subscriptions_.for_each_group_of(topic, &follower_group::cut);
+}
+
+/// Merged diffs keep no order between topics. So a key that joins one and leaves another divides
+/// them.
+void follower_feed::keep_moves_in_order(follower_group& group, const diff& changes) {
   const std::hash<std::string> hash;
   const auto note = [&](const presence& x, bool joins) {
     const auto key = hash(x.key), topic = hash(x.topic);
@@ -162,10 +175,13 @@ void follower_feed::keep_moves_in_order(std::uint64_t group, const diff& changes
     for (auto next = changes_.lower_bound({key, !joins, 0, 0}); next != end;) {
       const auto earlier = next++;
       if (earlier->topic_hash == topic) continue;
-      flush_group(earlier->group);
+      if (earlier->group == group.id())
+        group.cut();
+      else if (fences_.empty() || fences_.back() != now_)
+        fences_.push_back(now_);
       changes_.erase(earlier);
     }
-    changes_.insert({key, joins, topic, group});
+    changes_.insert({key, joins, topic, group.id()});
   };
   for (const auto& topic : changes) {
     for (const auto& one : topic.joins)
@@ -175,48 +191,66 @@ void follower_feed::keep_moves_in_order(std::uint64_t group, const diff& changes
   }
 }
 
-void follower_feed::note_addition(follower_group& group) {
+void follower_feed::open_group(follower_group& group) {
   if (open_.try_emplace(group.id(), &group).second) receivers_ += group.receivers();
-  additions_.push_back(group.id());
 }
 
-void follower_feed::flush_group(std::uint64_t id) {
-  const auto entry = open_.extract(id);
-  if (!entry) return;
-  receivers_ -= std::min(receivers_, entry.mapped()->receivers());
-  crowds_.erase(id);
-  entry.mapped()->flush(*this);
-  if (!entry.mapped()->has_newcomers()) with_newcomers_.erase(id);
-  if (entry.mapped()->has_waiting()) with_waiting_.emplace(id, entry.mapped());
+void follower_feed::make_crowd(follower_group& group) {
+  if (crowds_.try_emplace(group.id(), &group).second) open_group(group);
 }
 
-void follower_feed::flush() {
-  for (const auto id : additions_) flush_group(id);
-  additions_.clear();
-  merged_earlier_ = merged_diffs();
-  merged_.clear();
+void follower_feed::flush_unless_crowd(follower_group& group) {
+  if (crowds_.contains(group.id())) return;
+  group.flush(*this);
+  if (!group.has_newcomers() && open_.erase(group.id()) != 0)
+    receivers_ -= std::min(receivers_, group.receivers());
+}
+
+void follower_feed::start_early(std::uint64_t actor, millis running_time) {
+  for (auto* const group : groups_of(actor, with_newcomers_)) {
+    if (!group->is_newcomer(actor)) continue;
+    // If ten users follow a room of 50,000 and send a query each, they must not cause ten copies.
+    if (group->presences_to_copy() > limits_.batch) make_crowd(*group);
+    if (!crowds_.contains(group->id())) sender_.begin_sending(running_time);
+    group->start_early(actor, *this);
+    flush_unless_crowd(*group);
+    if (!group->has_newcomers()) with_newcomers_.erase(group->id());
+  }
+}
+
+void follower_feed::advance_all(const std::function<tick(std::uint64_t)>& until) {
+  for (const auto& [id, group] : open_) group->admit_newcomers(*this);
+  const auto after_fences = [&](std::uint64_t actor) {
+    advance(actor, 0, until(actor));
+    return tick{0};
+  };
+  for (const auto& [id, group] : open_)
+    if (fences_.empty() || !crowds_.contains(id))
+      group->advance_all(until, *this);
+    else
+      group->advance_all(after_fences, *this);
+}
+
+void follower_feed::advance(std::uint64_t actor, tick from, tick until) {
+  const auto own = groups_of(actor, open_);
+  if (own.size() > 1)
+    for (auto fence = std::ranges::upper_bound(fences_, from);
+         fence != fences_.end() && *fence < until; ++fence)
+      for (auto* const group : own) group->advance(actor, *fence, *this);
+  for (auto* const group : own) group->advance(actor, until, *this);
+}
+
+void follower_feed::close() {
+  for (const auto& [id, group] : std::exchange(open_, {})) {
+    group->close();
+    if (!group->has_newcomers()) with_newcomers_.erase(id);
+    if (group->has_waiting()) with_waiting_.emplace(id, group);
+  }
+  crowds_.clear();
   changes_.clear();
+  fences_.clear();
   receivers_ = 0;
-}
-
-void follower_feed::flush_merged(std::uint64_t from, std::uint64_t to) {
-  for (auto i = std::max(from, merged_earlier_); i < to; ++i)
-    flush_group(merged_[i - merged_earlier_]);
-}
-
-void follower_feed::flush_for(std::uint64_t actor) {
-  for (const auto* const group : groups_of(actor, open_)) flush_group(group->id());
-}
-
-bool follower_feed::flush_topic(std::string_view topic) {
-  std::vector<std::uint64_t> found;
-  subscriptions_.any_group_of(topic, [&](const follower_group& group) {
-    if (crowds_.contains(group.id()) && group.has_unsent_change_in(topic))
-      found.push_back(group.id());
-    return false;
-  });
-  for (const auto id : found) flush_group(id);
-  return !found.empty();
+  is_full_ = false;
 }
 
 // Either number may be large: that of the actor's subscriptions, or that of the groups.
@@ -236,38 +270,6 @@ std::vector<follower_group*> follower_feed::groups_of(std::uint64_t actor,
   return result;
 }
 
-bool follower_feed::is_crowded(std::string_view topic) const {
-  return subscriptions_.any_group_of(
-      topic, [this](const follower_group& group) { return crowds_.contains(group.id()); });
-}
-
-// -- early starts -----------------------------------------------------------------------
-
-// An actor may follow thousands of topics and get a reply after each, so its groups are searched
-// only for the first reply.
-bool follower_feed::expect_early_start(std::uint64_t actor) {
-  if (expected_.contains(actor)) return true;
-  for (auto* const group : groups_of(actor, with_newcomers_)) expect_in(*group, actor);
-  return expected_.contains(actor);
-}
-
-void follower_feed::expect_in(follower_group& group, std::uint64_t actor) {
-  if (!group.is_newcomer(actor)) return;
-  expected_.insert(actor);
-  // If ten users enter a room of 50,000 and send a query each, they must not cause ten copies.
-  if (group.presences_to_copy() > limits_.batch && crowds_.emplace(group.id(), &group).second)
-    note_addition(group);
-}
-
-void follower_feed::start_early(std::uint64_t actor) {
-  expected_.erase(actor);
-  for (auto* const group : groups_of(actor, with_newcomers_)) {
-    group->start_early(actor, *this);
-    flush_group(group->id());
-    if (!group->has_newcomers()) with_newcomers_.erase(group->id());
-  }
-}
-
 // -- the host of the groups -------------------------------------------------------------
 
 bool follower_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {
@@ -284,7 +286,7 @@ void follower_feed::copy(follower_group& group, std::vector<presence_list> lists
   const auto finish = [this, &group](expected<std::vector<presence>> listed) {
     if (!listed) return; // The next incarnation of the shard starts again.
     group.finish_copy(std::move(*listed));
-    group.is_paced() ? await_turn(group) : note_addition(group);
+    group.is_paced() ? await_turn(group) : open_group(group);
   };
   copies_.add([snapshot = std::move(lists)] { return snapshot; }, group.id(), finish,
               long_copies::queue::first_diffs);

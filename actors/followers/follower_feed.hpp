@@ -35,66 +35,70 @@ public:
   /// Lets this follower have its first diff, if its claim is confirmed and the tracker is ready.
   void start(subscriber&);
 
-  /// Call it at the end of a backlog. It flushes all groups, and serves some of the followers that
-  /// wait for a copy.
+  /// Call it at the end of a backlog, before the last `advance_all`.
+  void open_waiting();
+  /// Call it after the `close` that follows. It serves some of the followers that are behind.
   void serve();
   /// Gives the paced groups that are due their turn. Requires that all changes were passed to
   /// `add`.
   void serve_paced(millis now);
+  /// Sends what waits for a turn or for credit. Call it after the last `close` of a tracker.
+  void stop();
 
   /// Call it before the follower leaves the table.
   void remove(subscriber&);
   /// A follower that is behind has acknowledged all diffs.
   void catch_up(subscriber&);
-  /// The diff waits for `flush` only if it may, and if the group is a crowd.
-  void add(follower_group&, const shared_diff&, bool may_wait = true);
+  /// The diff waits for `advance` only if the group is a crowd.
+  void add(follower_group&, const shared_diff&);
+  /// The next change begins a new diff for the crowds of that topic.
+  void cut(std::string_view topic);
   /// Call it now and then: see `follower_group::forget_copies`.
   void forget_copies();
 
   const subscription_table& subscriptions() const noexcept { return subscriptions_; }
-  /// Returns false only if all followers have been sent their first diffs and their batches.
-  bool has_unsent() const noexcept { return !open_.empty() || !with_newcomers_.empty(); }
-  /// Returns true if `serve` has something to do.
-  bool has_work() const;
-  /// Returns about how many messages `flush` would send.
-  std::size_t receivers() const noexcept { return receivers_; }
-  /// Counts all diffs that had to wait.
-  std::uint64_t merged_diffs() const noexcept { return merged_earlier_ + merged_.size(); }
-
-  // These three concern only the crowds that wait for `flush`.
+  tick now() const noexcept { return now_; }
+  /// Returns true if first diffs or changes wait for `advance_all`.
+  bool has_unsent() const noexcept { return !open_.empty(); }
+  bool has_newcomers() const noexcept { return !with_newcomers_.empty(); }
   bool has_crowd() const noexcept { return !crowds_.empty(); }
   bool is_in_crowd(std::uint64_t actor) const { return !groups_of(actor, crowds_).empty(); }
-  bool is_crowded(std::string_view topic) const;
+  /// Returns true if the changes of a crowd must not wait for further ones.
+  bool is_full() const noexcept { return is_full_; }
+  /// Returns true if `serve` has something to do.
+  bool has_work() const;
+  /// Returns about how many followers `advance_all` would serve.
+  std::size_t receivers() const noexcept { return receivers_; }
 
-  /// Returns true if the actor lacks a first diff. The caller must then call `start_early` soon.
-  bool expect_early_start(std::uint64_t actor);
-  /// Sends the actor its first diffs, within the bounds of `early_starts`.
-  void start_early(std::uint64_t actor);
-
-  void flush();
-  /// Flushes the groups of the diffs between these two values of `merged_diffs`.
-  void flush_merged(std::uint64_t from, std::uint64_t to);
-  /// Flushes the groups in which the actor is.
-  void flush_for(std::uint64_t actor);
-  /// Flushes the crowds that wait with a change in the topic. Returns true if there was one.
-  bool flush_topic(std::string_view topic);
+  /// Lets the actor's first diffs precede its next output, within the bounds of `early_starts`.
+  void start_early(std::uint64_t actor, millis running_time);
+  /// Sends each actor what it lacks, up to the tick that `until` returns for it.
+  void advance_all(const std::function<tick(std::uint64_t actor)>& until);
+  /// Sends an actor that has had everything up to one tick the changes up to another.
+  void advance(std::uint64_t actor, tick from, tick until);
+  /// Requires that all actors were advanced to the last tick.
+  void close();
 
 private:
   using groups = std::map<std::uint64_t, follower_group*>; ///< The key is the group's ID.
 
   bool offer(subscriber&, const shared_diff&, std::size_t bytes) override;
   void send(subscriber&, const shared_diff&, std::size_t bytes) override;
+  void send_rest(subscriber& to, const shared_diff& changes) override {
+    sender_.send_rest(to, changes);
+  }
   void copy(follower_group&, std::vector<presence_list>) override;
   void complete_copy(follower_group& group) override { copies_.complete(group.id()); }
   early_starts& allowance() override { return allowance_; }
+  tick next_tick() override { return ++now_; }
   void note_combined(std::size_t followers) override { on_combined_(followers); }
 
-  void keep_moves_in_order(std::uint64_t group, const diff&);
+  void keep_moves_in_order(follower_group&, const diff&);
   std::vector<follower_group*> groups_of(std::uint64_t actor, const groups& among) const;
-  void note_addition(follower_group&);
+  void open_group(follower_group&);
+  void make_crowd(follower_group&);
+  void flush_unless_crowd(follower_group&);
   void await_turn(follower_group&);
-  void expect_in(follower_group&, std::uint64_t actor);
-  void flush_group(std::uint64_t id);
 
   subscriber_feed& sender_;
   const limits& limits_;
@@ -105,22 +109,22 @@ private:
   const crdt::presence_table* table_ = nullptr;
   bool is_ready_ = false;
   early_starts allowance_{limits_};
-  groups open_;   ///< These have something to flush.
-  groups crowds_; ///< These are open, and costly to flush.
+  groups open_;   ///< These have newcomers or changes for `advance_all`.
+  groups crowds_; ///< These are open, and keep their changes in their log.
   groups with_newcomers_;
   groups with_waiting_;
   groups with_copies_;
   /// The time of each paced group's next turn. Such a group is never open, so nothing waits for it.
   std::map<std::uint64_t, millis> turn_of_;
   std::map<std::pair<millis, std::uint64_t>, follower_group*> turns_;
-  std::set<std::uint64_t> expected_; ///< The actors for which `start_early` is still to be called.
-  std::vector<std::uint64_t> additions_; ///< The groups of the new diffs and followers.
-  std::vector<std::uint64_t> merged_;    ///< The same for the diffs that had to wait.
-  std::uint64_t merged_earlier_ = 0;
+  tick now_ = 0;
+  bool is_full_ = false;
   std::size_t receivers_ = 0;
   /// For each group, the messages that single diffs take since the last `serve`.
   std::map<std::uint64_t, std::size_t> unmerged_cost_;
-  /// A collision of hashes can only end a batch early, or let a move share one diff.
+  /// An actor in several crowds gets all their changes up to such a tick before any later one.
+  std::vector<tick> fences_;
+  /// A collision of hashes can only divide a diff, or let a move share one diff.
   struct batched_change {
     std::size_t key_hash;
     bool joins;

@@ -48,17 +48,20 @@ bool follower_group::has_receiver(std::uint64_t actor) const {
 void follower_group::add(subscriber& who, const crdt::presence_table& table, host& out) {
   who.group = this;
   // Bob follows, Ada comes and goes, and Eve follows. With Eve's first diff, Bob would miss Ada.
-  if (waiting_ && has_seen_a_visit(*waiting_)) begin_copy_early(out);
+  if (has_waiting_newcomers() && has_seen_a_visit(*waiting_)) begin_copy_early(out);
   auto& some = starting_ && is_unchanged(*starting_) ? starting_ : waiting_;
   if (!some) {
     some = std::make_unique<cohort>();
-    some->first = first_diffs_.latest();
+    if (latest_ && latest_->at == log_.end()) some->first = *latest_;
   } else if (!is_unchanged(*some)) {
     move_to_present(*some, table);
   }
-  if (!some->first && !some->state) some->state.emplace(who.what, who.text, table);
-  some->next_part = batch_.parts().size();
+  if (!some->first.joins && !some->state) some->state.emplace(who.what, who.text, table);
+  some->first.at = log_.end();
+  some->first.when = out.next_tick();
+  some->first.next_id = next_subscription_key();
   some->followers.emplace(member_key(who), &who);
+  who.cursor = log_.after_changes_of(who.who.id());
 }
 
 void follower_group::remove(subscriber& who) {
@@ -68,6 +71,7 @@ void follower_group::remove(subscriber& who) {
   if (waiting_ && waiting_->followers.empty()) waiting_ = nullptr;
   if (starting_) starting_->followers.erase(key);
   started_.erase(key);
+  admitted_.erase(key);
   arrived_.erase(key);
   if (who.missed_from == 0) return;
   if (const auto ready = ready_.find(who.missed_from); ready != ready_.end()) {
@@ -77,45 +81,64 @@ void follower_group::remove(subscriber& who) {
   missed_.release(std::exchange(who.missed_from, 0));
 }
 
-// -- batches --------------------------------------------------------------------------
+// -- the log --------------------------------------------------------------------------
 
-void follower_group::add(const shared_diff& changes, host& out) {
-  // A follower that keeps up must have credit for the next batches while it reads one.
-  const auto max_bytes = credit_.bytes / 4;
-  while (!batch_.add(changes, max_bytes)) flush(out);
-  first_diffs_.forget_latest();
+bool follower_group::is_full() const noexcept {
+  // Each run costs every follower a message, and that many delay other calls by about 50 ms.
+  constexpr std::size_t max_messages = 65'536;
+  const auto ended_runs = log_.runs() - 1;
+  return ended_runs > credit_.messages / batches_per_credit
+         || ended_runs * started_.size() > max_messages
+         || log_.bytes() > credit_.bytes / batches_per_credit;
 }
 
-void follower_group::send_batch(host& out) {
-  const auto batch = std::exchange(batch_, {});
-  const auto all = started_.empty() ? nullptr : batch.merged();
-  if (all) offer_to_started(all, out);
-  for (auto* const some : {starting_.get(), waiting_.get()}) {
-    if (some == nullptr) continue;
-    const auto from = std::exchange(some->next_part, 0);
-    if (const auto later = all && from == 0 ? all : batch.merged(from)) keep_for(*some, later);
+void follower_group::advance(std::uint64_t actor, tick until, host& out) {
+  for (auto next = started_.lower_bound({actor, 0});
+       next != started_.end() && next->first.first == actor; ++next)
+    advance(*next->second, until, out);
+}
+
+// A run takes its credit with its first block. Otherwise a follower that sends a thousand updates
+// would fall behind only because its replies divide the run.
+void follower_group::advance(subscriber& to, tick until, host& out) {
+  if (to.first) {
+    if (to.first->when > until) return;
+    const auto first = std::exchange(to.first, nullptr);
+    out.send(to, first->joins, 0);
+    for (const auto& changes : first->later) out.send(to, changes, memory_of(*changes));
   }
+  if (to.missed_from != 0 || to.credit.behind()) return;
+  for (const auto end = log_.after(until); to.cursor < end;) {
+    const auto next = log_.read(to.cursor, end);
+    if (!next.begins_run)
+      out.send_rest(to, next.changes);
+    else if (!out.offer(to, next.changes, next.run_bytes))
+      return without_credit_[to.cursor].push_back(&to);
+    to.cursor = next.end;
+  }
+}
+
+void follower_group::close() {
+  admitted_.clear();
+  if (waiting_ && waiting_->followers.empty()) waiting_ = nullptr;
+  if (log_.empty()) return;
+  for (auto at = log_.begin(); at != log_.end(); ++at) {
+    if (const auto behind = without_credit_.extract(at)) {
+      const auto position = missed_.mark(behind.mapped().size());
+      for (auto* const who : behind.mapped()) who->missed_from = position;
+    }
+    missed_.add(log_.at(at));
+  }
+  catch_ups_.forget_latest();
+  for (auto* const some : {starting_.get(), waiting_.get()})
+    if (some != nullptr) keep_log_for(*some);
+  if (latest_ && latest_->at != log_.end()) latest_ = nullptr;
+  log_.clear();
 }
 
 void follower_group::flush(host& out) {
-  send_batch(out);
-  if (starting_ && starting_->first) start_cohort(out);
-  if (!can_start()) return;
-  begin_copy(out);
-  if (starting_->first) start_cohort(out);
-}
-
-void follower_group::offer_to_started(const shared_diff& changes, host& out) {
-  const auto bytes = memory_of(*changes);
-  std::vector<subscriber*> without_credit;
-  for (const auto& [key, to] : started_)
-    if (to->missed_from == 0 && !out.offer(*to, changes, bytes)) without_credit.push_back(to);
-  if (!without_credit.empty()) {
-    const auto position = missed_.mark(without_credit.size());
-    for (auto* const who : without_credit) who->missed_from = position;
-  }
-  missed_.add(*changes);
-  catch_ups_.forget_latest();
+  advance_all([](std::uint64_t /*actor*/) { return last_tick; }, out);
+  close();
 }
 
 // -- turns ----------------------------------------------------------------------------
@@ -125,22 +148,33 @@ void follower_group::add_in_turn(subscriber& who) {
   arrived_.emplace(member_key(who), &who);
 }
 
+void follower_group::add_in_turn(const diff& changes) {
+  collected_.add(changes);
+  has_changed_ = true;
+}
+
 // A turn that has begun a long copy lasts until that first diff is sent.
 std::optional<millis> follower_group::next_turn() const noexcept {
-  if (starting_) return starting_->first ? std::optional{millis{0}} : std::nullopt;
-  if (collected_.keys() == 0 && arrived_.empty() && ready_.empty()) return std::nullopt;
+  if (starting_) return starting_->first.joins ? std::optional{millis{0}} : std::nullopt;
+  if (!has_changed_ && arrived_.empty() && ready_.empty()) return std::nullopt;
   return quiet_until_;
+}
+
+void follower_group::send_collected(host& out) {
+  // A follower may have read the topic during a visit, so it is also told of an empty diff.
+  if (std::exchange(has_changed_, false))
+    add(std::make_shared<const diff>(collected_.take()), out.next_tick());
+  flush(out);
 }
 
 void follower_group::take_turn(const crdt::presence_table& table, host& out, millis now) {
   if (!starting_) {
-    if (auto changes = collected_.take(); !changes.empty())
-      add(std::make_shared<const diff>(std::move(changes)), out);
-    send_batch(out);
+    send_collected(out);
     while (can_catch_up()) catch_up(out);
-    if (first_diffs_.latest() || has_room(first_diffs_))
+    if (latest_ || has_room_for_first_diff())
       for (const auto& [key, who] : std::exchange(arrived_, {})) add(*who, table, out);
   }
+  admit_newcomers(out);
   flush(out);
   // However short the interval is, sending takes only about a fifth of the shard's time.
   constexpr std::size_t max_messages_per_ms = 50;
@@ -150,27 +184,24 @@ void follower_group::take_turn(const crdt::presence_table& table, host& out, mil
 
 // -- first diffs ----------------------------------------------------------------------
 
-bool follower_group::has_room(const shared_copies& copies) const noexcept {
-  return copies.unread_bytes() < credit_.bytes;
-}
-
 bool follower_group::is_unchanged(const cohort& some) const noexcept {
-  return some.next_part == batch_.parts().size() && some.later.empty() && !some.combined;
+  return some.first.at == log_.end() && some.first.later.empty() && !some.combined;
 }
 
 bool follower_group::can_start() const noexcept {
-  return waiting_ && !starting_ && (waiting_->first || has_room(first_diffs_));
+  return has_waiting_newcomers() && !starting_
+         && (waiting_->first.joins || has_room_for_first_diff());
 }
 
 std::size_t follower_group::presences_to_copy() const noexcept {
   const auto& some = waiting_ ? waiting_ : starting_;
-  return some && !some->first ? some->size() : 0;
+  return some && !some->first.joins ? some->size() : 0;
 }
 
 template <class Visit>
 void follower_group::for_each_later_diff(const cohort& some, Visit visit) const {
-  for (const auto& changes : some.later) visit(*changes);
-  for (auto i = some.next_part; i != batch_.parts().size(); ++i) visit(*batch_.parts()[i]);
+  for (const auto& changes : some.first.later) visit(*changes);
+  for (auto at = some.first.at; at != log_.end(); ++at) visit(log_.at(at));
 }
 
 /// Call it before each `move_to_present`, since it also notes who has arrived.
@@ -188,14 +219,21 @@ bool follower_group::has_seen_a_visit(cohort& some) const {
   return result;
 }
 
+void follower_group::admit_newcomers(host& out) {
+  if (starting_ && starting_->first.joins) start_cohort(out);
+  if (!can_start()) return;
+  begin_copy(out);
+  if (starting_->first.joins) start_cohort(out);
+}
+
 void follower_group::begin_copy(host& out) {
   starting_ = std::exchange(waiting_, nullptr);
-  if (!starting_->first) out.copy(*this, starting_->state->take_lists());
+  if (!starting_->first.joins) out.copy(*this, starting_->state->take_lists());
 }
 
 /// Returns false if the followers must go on waiting. Requires some that wait.
 bool follower_group::begin_copy_early(host& out) {
-  const auto fits_credit = [&] { return waiting_->first || has_room(first_diffs_); };
+  const auto fits_credit = [&] { return waiting_->first.joins || has_room_for_first_diff(); };
   const auto fits = [&] {
     return fits_credit()
            || out.allowance().has_room_for(waiting_->size(), waiting_->followers.size());
@@ -208,64 +246,84 @@ bool follower_group::begin_copy_early(host& out) {
 
 /// Returns false if the copy would take too long. Requires followers that are starting.
 bool follower_group::start_cohort_early(host& out) {
-  if (!starting_->first) {
+  if (!starting_->first.joins) {
     if (!out.allowance().take_time_for(starting_->size())) return false;
     out.complete_copy(*this);
   }
-  send_batch(out);
   start_cohort(out);
   return true;
 }
 
 void follower_group::start_early(std::uint64_t actor, host& out) {
-  if (waiting_ && has_actor(waiting_->followers, actor) && !begin_copy_early(out)) return;
+  if (waiting_ && !share_latest(actor) && !begin_copy_early(out)) return;
   if (starting_ && has_actor(starting_->followers, actor)) start_cohort_early(out);
+}
+
+/// If each of 5,000 newcomers is sent a reply, each cannot have its own copy of the room. But an
+/// earlier one will do, if it was made after the call of `follow`, and has the actor's own changes.
+/// Returns false if the actor still waits.
+bool follower_group::share_latest(std::uint64_t actor) {
+  auto& waiting = waiting_->followers;
+  for (auto next = waiting.lower_bound({actor, 0});
+       next != waiting.end() && next->first.first == actor; next = waiting.erase(next)) {
+    auto& who = *next->second;
+    if (!latest_ || who.claim->id >= latest_->next_id || who.cursor > latest_->at) return false;
+    admit(who, latest_);
+  }
+  return true;
 }
 
 void follower_group::move_to_present(cohort& some, const crdt::presence_table& table) {
   if (some.combined) some.state.reset();
   if (some.state)
     for_each_later_diff(some, [&](const diff& changes) { some.state->refresh(changes, table); });
-  some.first = nullptr;
-  some.later.clear();
+  some.first = {};
   some.later_bytes = 0;
   some.combined.reset();
 }
 
 void follower_group::finish_copy(std::vector<presence> listed) {
-  starting_->first = std::make_shared<const diff>(starting_->state->as_joins(std::move(listed)));
+  auto& first = starting_->first;
+  first.joins = std::make_shared<const diff>(starting_->state->as_joins(std::move(listed)));
+  first.bytes = memory_of(*first.joins);
 }
 
-void follower_group::keep_for(cohort& some, const shared_diff& changes) const {
-  if (some.combined) return some.combined->add(*changes);
-  some.later.push_back(changes);
-  some.later_bytes += memory_of(*changes);
-  const bool fits = some.later.size() < credit_.messages && some.later_bytes <= credit_.bytes;
-  if (fits || some.later.size() == 1) return;
-  some.combined.emplace();
-  for (const auto& earlier : std::exchange(some.later, {})) some.combined->add(*earlier);
+void follower_group::keep_log_for(cohort& some) {
+  auto& first = some.first;
+  while (first.at != log_.end()) {
+    const auto next = log_.read(first.at, log_.end());
+    first.at = next.end;
+    first.when = log_.tick_at(next.end - 1);
+    first.later.push_back(next.changes);
+    some.later_bytes += memory_of(*next.changes);
+    const bool fits = first.later.size() < credit_.messages && some.later_bytes <= credit_.bytes;
+    if (!some.combined && (fits || first.later.size() == 1)) continue;
+    if (!some.combined) some.combined.emplace();
+    for (const auto& changes : std::exchange(first.later, {})) some.combined->add(*changes);
+  }
 }
 
 void follower_group::start_cohort(host& out) {
   const auto some = std::exchange(starting_, nullptr);
-  const auto receipt = some->is_over_credit
-                           ? out.allowance().hand_out(*some->first, some->followers.size())
-                           : first_diffs_.hand_out(some->first);
-  if (!is_unchanged(*some)) first_diffs_.forget_latest();
-  for (const auto& [key, to] : some->followers) {
-    to->unread_copy = receipt;
-    out.send(*to, some->first, 0);
-  }
+  const auto first = std::make_shared<first_diff>(std::move(some->first));
+  std::shared_ptr<void> receipt;
+  if (some->is_over_credit)
+    first->receipt = receipt = out.allowance().hand_out(first->bytes, some->followers.size());
   if (some->combined) {
     out.note_combined(some->followers.size());
-    if (auto changes = some->combined->take(); !changes.empty())
-      some->later = {std::make_shared<const diff>(std::move(changes))};
+    first->later = {std::make_shared<const diff>(some->combined->take())};
   }
-  for (const auto& changes : some->later) {
-    const auto bytes = memory_of(*changes);
-    for (const auto& [key, to] : some->followers) out.send(*to, changes, bytes);
-  }
-  started_.merge(some->followers);
+  for (const auto& [key, who] : some->followers) admit(*who, first);
+  latest_ = first->later.empty() ? first : nullptr;
+}
+
+void follower_group::admit(subscriber& who, const std::shared_ptr<first_diff>& first) {
+  who.unread_copy = first->receipt.lock();
+  if (!who.unread_copy) first->receipt = who.unread_copy = first_diffs_.add(first->bytes);
+  who.first = first;
+  who.cursor = first->at;
+  started_.emplace(member_key(who), &who);
+  admitted_.emplace(member_key(who), &who);
 }
 
 // -- followers that are behind ----------------------------------------------------------
@@ -283,7 +341,8 @@ missed_changes::position follower_group::next_catch_up() const {
 
 bool follower_group::can_catch_up() const {
   if (ready_.empty()) return false;
-  return has_room(catch_ups_) || (catch_ups_.latest() && next_catch_up() == latest_catch_up_);
+  return catch_ups_.unread_bytes() < credit_.bytes
+         || (catch_ups_.latest() && next_catch_up() == latest_catch_up_);
 }
 
 void follower_group::catch_up(host& out) {
@@ -296,29 +355,38 @@ void follower_group::catch_up(host& out) {
   for (const auto& [key, to] : ready.mapped()) {
     missed_.release(std::exchange(to->missed_from, 0));
     to->credit.caught_up();
-    if (changes->empty()) continue;
+    to->cursor = log_.end();
     to->unread_copy = receipt;
     out.send(*to, changes, 0);
   }
 }
 
+void follower_group::catch_up_all(host& out) {
+  for (const auto& [key, who] : started_)
+    if (who->missed_from != 0) set_ready(*who);
+  while (can_catch_up()) catch_up(out);
+}
+
 void follower_group::forget_copies() {
+  latest_ = nullptr;
   first_diffs_ = {};
   catch_ups_ = {};
 }
 
 // -- restarts -------------------------------------------------------------------------
 
-void follower_group::restart() {
+void follower_group::restart(host& out) {
   for (auto* const slot : {&starting_, &waiting_})
     if (const auto some = std::exchange(*slot, nullptr))
       for (const auto& [key, who] : some->followers) who->group = nullptr;
   for (const auto& [key, who] : std::exchange(arrived_, {})) who->group = nullptr;
+  without_credit_.clear();
   forget_copies();
   for (const auto& [key, who] : started_) {
     who->credit = {};
     if (who->missed_from != 0) set_ready(*who);
   }
+  flush(out); // The shard may have run out of memory while it was sending.
 }
 
 void follower_group::send_at_once(const shared_diff& changes, host& out) {

@@ -1,13 +1,14 @@
 // The followers of one selector in one shard. They share all diffs.
 //
-//   waiting --flush--> starting --flush--> current --no credit--> behind
-//                                             ^                     | has read all diffs
-//                                             +------catch_up---- ready
+//   waiting --copy--> starting --> admitted --first diff--> current --no credit--> behind
+//                                                              ^                     | has read all
+//                                                              +------catch_up---- ready
 //
-// Changes collect in a batch until `flush`. New followers wait for that, and for their turn to have
-// the state copied. They share one first diff, which shows the moment at which the last of them
-// came, and get each change from then on. They start early, which means ahead of their turn, if
-// they must be told something else, or if that moment would skip a whole visit.
+// Changes collect in a log until `close`, and each follower has a cursor in it. New followers wait
+// for the end of the batch, and for their turn to have the state copied. They share one first diff,
+// which shows the moment at which the last of them came, and get each change from then on. They
+// start early, which means ahead of their turn, if they must be told something else, or if that
+// moment would skip a whole visit.
 //
 // The followers of `follow_every` form a **paced** group for each interval. It collects changes and
 // new followers until its next **turn**, and then acts as if all had come at that moment. Each
@@ -16,7 +17,7 @@
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
 
-#include "actors/followers/diff_batch.hpp"
+#include "actors/followers/change_log.hpp"
 #include "actors/followers/early_starts.hpp"
 #include "actors/followers/missed_changes.hpp"
 #include "actors/followers/shared_copies.hpp"
@@ -34,6 +35,20 @@
 
 namespace rollcall::actors {
 
+/// A follower that keeps up must have credit for the next batches while it reads one.
+inline constexpr std::size_t batches_per_credit = 4;
+
+/// What new followers get before the changes at their cursor.
+struct first_diff {
+  shared_diff joins; ///< Is null until the state is copied.
+  std::size_t bytes = 0;
+  std::vector<shared_diff> later; ///< The changes since then that have left the log.
+  change_log::position at = 0;    ///< The first diff of the log that these lack.
+  tick when = 0;                  ///< They precede the output from this tick on.
+  std::uint64_t next_id = 0;      ///< A follower with a lower ID had called `follow` by then.
+  std::weak_ptr<void> receipt;    ///< See `unread_account`.
+};
+
 class follower_group {
 public:
   class host {
@@ -42,11 +57,14 @@ public:
     virtual bool offer(subscriber&, const shared_diff&, std::size_t bytes) = 0;
     /// Sends the diff in any case.
     virtual void send(subscriber&, const shared_diff&, std::size_t bytes) = 0;
+    /// Sends a diff whose credit was taken with an earlier one.
+    virtual void send_rest(subscriber&, const shared_diff&) = 0;
     /// Must call `finish_copy`, now or later.
     virtual void copy(follower_group&, std::vector<presence_list>) = 0;
     /// Must call `finish_copy` now, for the copy that is in progress.
     virtual void complete_copy(follower_group&) = 0;
     virtual early_starts& allowance() = 0;
+    virtual tick next_tick() = 0;
     /// That many followers get a combined diff, because they could not take each one.
     virtual void note_combined(std::size_t followers) = 0;
 
@@ -58,13 +76,11 @@ public:
   follower_group(std::uint64_t id, const limits&, millis interval = {});
 
   std::uint64_t id() const noexcept { return id_; }
-  /// The number of followers that `flush` may send something.
   std::size_t receivers() const noexcept;
   bool has_receiver(std::uint64_t actor) const;
   /// A newcomer has had no first diff yet.
   bool is_newcomer(std::uint64_t actor) const;
-  bool has_unsent_change_in(std::string_view topic) const { return batch_.has_topic(topic); }
-  bool has_newcomers() const noexcept { return waiting_ || starting_; }
+  bool has_newcomers() const noexcept { return has_waiting_newcomers() || starting_; }
   bool empty() const noexcept { return receivers() == 0; }
 
   /// Requires that the group has got the diffs of all changes in the table.
@@ -73,43 +89,61 @@ public:
   /// A follower that is behind has acknowledged all diffs.
   void set_ready(subscriber&);
 
-  /// Returns true if `flush` would begin the first diff of the waiting followers.
+  /// Returns true if `admit_newcomers` would begin the first diff of the waiting followers.
   bool can_start() const noexcept;
   /// Returns the number of presences that must be copied for the latest newcomer.
   std::size_t presences_to_copy() const noexcept;
-  /// Sends the actor its first diff now, if the host's allowance suffices.
+  /// Admits the followers whose turn has come. Their first diff leaves with the next `advance`.
+  void admit_newcomers(host&);
+  /// Admits the actor now, if it can share a first diff, or if the host's allowance suffices.
   void start_early(std::uint64_t actor, host&);
-  /// The first diff then leaves with the next `flush`.
   void finish_copy(std::vector<presence>);
 
-  /// Flushes first if the diff does not fit the batch.
-  void add(const shared_diff&, host&);
-  /// Sends the changes to the followers that have had their first diff.
-  void send_batch(host&);
-  /// The same, and sends first diffs.
+  void add(const shared_diff& changes, tick when) {
+    log_.add(changes, when, credit_.bytes / batches_per_credit);
+  }
+  /// The next change begins a new diff for all.
+  void cut() { log_.cut(); }
+  /// Returns true if the log must be sent before it grows further.
+  bool is_full() const noexcept;
+  /// Sends the actor what it lacks, up to that tick.
+  void advance(std::uint64_t actor, tick, host&);
+  /// The same for each actor that lacks something. `until` returns its tick.
+  template <class Until>
+  void advance_all(const Until& until, host& out) {
+    for (const auto& [key, to] : log_.empty() ? admitted_ : started_)
+      advance(*to, until(key.first), out);
+  }
+  /// Empties the log. Requires that all followers were advanced to its end.
+  void close();
+  /// Advances all followers to the end of the log, and closes it.
   void flush(host&);
 
   // A paced group is served only through these functions.
   bool is_paced() const noexcept { return interval_ > millis{0}; }
   void add_in_turn(subscriber&);
-  void add_in_turn(const diff& changes) { collected_.add(changes); }
+  void add_in_turn(const diff&);
+  /// Sends the changes of the current interval, if there were any.
+  void send_collected(host&);
   /// Returns the steady time of the next turn, or nothing if it must wait for work or for a copy.
   std::optional<millis> next_turn() const noexcept;
   /// Requires that the group has got the diffs of all changes in the table.
   void take_turn(const crdt::presence_table&, host&, millis now);
 
   bool can_catch_up() const;
-  /// Serves the ready followers of one position. Requires `can_catch_up`.
+  /// Serves the ready followers of one position. Requires `can_catch_up`, and an empty log.
   void catch_up(host&);
+  /// Serves the followers that are behind without regard to their credit.
+  void catch_up_all(host&);
   /// Returns true if followers wait for a copy.
-  bool has_waiting() const noexcept { return waiting_ || !ready_.empty(); }
+  bool has_waiting() const noexcept { return has_waiting_newcomers() || !ready_.empty(); }
 
   /// Frees the copies that are kept for further followers. Those that are still unread no longer
   /// delay anybody, since their followers may never read.
   void forget_copies();
   /// Drops the followers without a first diff, and takes all diffs as acknowledged.
-  void restart();
-  /// Sends the diff without regard to credit. Requires an empty batch.
+  void restart(host&);
+  /// Sends the diff without regard to credit. Requires an empty log.
   void send_at_once(const shared_diff&, host&);
 
 private:
@@ -120,9 +154,7 @@ private:
   struct cohort {
     members followers;
     std::optional<selected_state> state;
-    shared_diff first;              ///< Is null until the state is copied.
-    std::size_t next_part = 0;      ///< The first part of the batch that the state lacks.
-    std::vector<shared_diff> later; ///< The batches that have ended since the state.
+    first_diff first;
     std::size_t later_bytes = 0;
     std::optional<combined_diff> combined; ///< Replaces `later` once that exceeds the credit.
     std::set<std::size_t> arrivals; ///< The hashes of the presences that have joined meanwhile.
@@ -132,34 +164,41 @@ private:
   };
 
   static bool has_actor(const members&, std::uint64_t actor);
+  bool has_waiting_newcomers() const noexcept { return waiting_ && !waiting_->followers.empty(); }
   bool is_unchanged(const cohort&) const noexcept;
-  bool has_room(const shared_copies&) const noexcept;
-  void offer_to_started(const shared_diff&, host&);
+  bool has_room_for_first_diff() const noexcept { return first_diffs_.bytes() < credit_.bytes; }
+  void advance(subscriber&, tick, host&);
   template <class Visit>
   void for_each_later_diff(const cohort&, Visit) const;
   bool has_seen_a_visit(cohort&) const;
   void begin_copy(host&);
   bool begin_copy_early(host&);
   bool start_cohort_early(host&);
+  bool share_latest(std::uint64_t actor);
   void move_to_present(cohort&, const crdt::presence_table&);
-  void keep_for(cohort&, const shared_diff&) const;
+  void keep_log_for(cohort&);
   void start_cohort(host&);
+  void admit(subscriber&, const std::shared_ptr<first_diff>&);
   missed_changes::position next_catch_up() const;
 
   const std::uint64_t id_;
   const subscriber_credit::bounds credit_;
-  diff_batch batch_;
+  change_log log_;
+  std::map<change_log::position, std::vector<subscriber*>> without_credit_; ///< Until `close`.
 
   const millis interval_;
   millis quiet_until_{0};
   combined_diff collected_;
-  members arrived_; ///< They become a cohort in a turn that can begin their first diff.
+  bool has_changed_ = false; ///< It is also set if the collected changes have cancelled out.
+  members arrived_;          ///< They become a cohort in a turn that can begin their first diff.
 
   std::unique_ptr<cohort> waiting_;
   std::unique_ptr<cohort> starting_;
-  shared_copies first_diffs_;
+  std::shared_ptr<first_diff> latest_; ///< It is kept while the log has all changes since.
+  unread_account first_diffs_;
 
-  members started_; ///< Those that are current, behind or ready.
+  members started_;  ///< Those that are admitted, current, behind or ready.
+  members admitted_; ///< Those among them that were admitted since the last `close`.
   missed_changes missed_;
   std::map<missed_changes::position, members> ready_;
   shared_copies catch_ups_;

@@ -71,9 +71,6 @@ void shard_reporter::report(const crdt::store& state,
         diffs_.build(table, one.changes, known);
         simulation->trace(tracker_.name(), diffs_.last());
       }
-  for (const auto& [actions, known] : steps)
-    for (const auto& one : actions.reports)
-      subscribers_.followers_batch().before_changes(table, one.changes);
   const bool has_handler = handler_.present();
   if (!has_handler && subscribers_.empty()) return;
 
@@ -150,7 +147,7 @@ void shard_reporter::report_state(const crdt::presence_table& table) {
 
 void shard_reporter::emit(const cluster::replica_event& cause) {
   const auto event = explain(cause, tracker_, number_);
-  subscribers_.followers_batch().before_event();
+  subscribers_.followers_batch().end();
   tracker_.emit(event);
   if (handler_.present()) report_failure(handler_.handle_event(event));
 }

@@ -3,7 +3,6 @@
 #include "actors/basics/clock.hpp"
 #include "actors/basics/notices.hpp"
 #include "cluster/runtime/wake_batch.hpp"
-#include "cluster/wire/packet.hpp"
 
 #include <utility>
 
@@ -24,7 +23,7 @@ shard_subscribers::shard_subscribers(caf::local_actor& self, const pool& home, s
             log_slow_subscriber();
           },
           std::move(serve_paced_by)),
-      followers_batch_(self, feed_, followers_, [this](auto topic) { note_costly_query(topic); }) {}
+      followers_batch_(self, home.options().limits, feed_, followers_) {}
 
 void shard_subscribers::open(const crdt::presence_table& presences, diff since_restart) {
   feed_.open(presences);
@@ -33,11 +32,14 @@ void shard_subscribers::open(const crdt::presence_table& presences, diff since_r
 
 void shard_subscribers::add(const add_subscription& call, const caf::actor_addr& who) {
   const auto& [request, claim] = call;
-  followers_batch_.before_subscription(call);
+  if (const auto requester = claim->requester.actor; !claim->follower && requester != 0)
+    followers_batch_.end_for(requester); // The router sends its reply.
   feed_.add({claim->key, who, request.what, request.text, request.first_and_last, {}, {}, claim});
 }
 
 bool shard_subscribers::activate(std::uint64_t subscription) {
+  if (const auto* const who = table_.find(subscription); who != nullptr && who->held)
+    followers_batch_.end_for(who->who.id()); // `settle` sends its state directly.
   if (!feed_.settle(subscription)) return false;
   feed_.begin_sending(tell_time()); // Earlier newcomers may get their first diff now.
   if (auto* const who = table_.find(subscription)) followers_.start(*who);
@@ -53,9 +55,16 @@ void shard_subscribers::remove(std::uint64_t subscription) {
 /// and a peer's sync or a message in another shard may follow at once.
 void shard_subscribers::send_diff(const shared_diff& changes, bool is_from_peer) {
   const cluster::wake_batch together{self_};
-  feed_.send_diff(changes, tell_time(), [this, is_from_peer](auto& group, const auto& part) {
-    followers_.add(group, part, /*may_wait=*/!is_from_peer);
-  });
+  feed_.send_diff(changes, tell_time(),
+                  [this](auto& group, const auto& part) { followers_.add(group, part); });
+  is_from_peer ? followers_batch_.end() : followers_batch_.end_if_full();
+}
+
+void shard_subscribers::stop() {
+  const cluster::wake_batch together{self_};
+  feed_.begin_sending(tell_time());
+  followers_batch_.end();
+  followers_.stop();
 }
 
 void shard_subscribers::serve_paced() {
@@ -88,16 +97,6 @@ void shard_subscribers::log_slow_subscriber() const {
           "a subscriber fell behind, and gets the state or one combined diff instead of the "
           "diffs that it missed: make it faster, or raise subscriber_credit and "
           "subscriber_credit_bytes for bursts"});
-}
-
-void shard_subscribers::note_costly_query(std::string_view topic) {
-  const auto now = steady_now();
-  if (harmless_queries_.allows(now) || !query_log_.allows(now)) return;
-  notify({notice_level::warning, "crowd_query", errc::none, tracker_.node_name(), tracker_.name(),
-          "the crowded topic " + cluster::printable(topic)
-              + " keeps being queried by message, and each query costs a diff for every "
-                "follower: use follow_every instead of follow, let followers keep the list from "
-                "their diffs, or read it with tracker::list, count or get_by_key"});
 }
 
 } // namespace rollcall::actors

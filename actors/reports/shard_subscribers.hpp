@@ -6,7 +6,6 @@
 
 #include "actors/directory/pool.hpp"
 #include "actors/followers/follower_batch.hpp"
-#include "base/log_throttle.hpp"
 
 namespace rollcall::actors {
 
@@ -25,6 +24,8 @@ public:
   void forget_copies() { followers_.forget_copies(); }
   /// Sends the diffs of `follow_every` that are due.
   void serve_paced();
+  /// Sends all that followers have not had yet. Call it after the last change.
+  void stop();
 
   /// The subscriber gets nothing until `activate`.
   void add(const add_subscription&, const caf::actor_addr& who);
@@ -36,6 +37,8 @@ public:
   bool wants_first_and_last() const noexcept { return table_.wants_first_and_last(); }
   bool wants(const crdt::changes& changes) const { return feed_.wants(changes); }
   void send_diff(const shared_diff&, bool is_from_peer);
+  /// The changes after a broadcast share no diff with those before it.
+  void before_broadcast(std::string_view topic) { followers_.cut(topic); }
   /// Keeps the shard's other messages in order with the diffs.
   follower_batch& followers_batch() noexcept { return followers_batch_; }
   /// Gives that batch the running time, and returns it.
@@ -53,7 +56,6 @@ public:
 
 private:
   void log_slow_subscriber() const;
-  void note_costly_query(std::string_view topic);
 
   caf::local_actor& self_;
   const pool& tracker_;
@@ -61,9 +63,6 @@ private:
   subscriber_feed feed_;
   follower_feed followers_;
   follower_batch followers_batch_;
-  /// Each costs one diff for every member of the crowd, so a few of them do no harm.
-  cluster::log_throttle harmless_queries_{std::chrono::seconds{10}, 32};
-  cluster::log_throttle query_log_{std::chrono::minutes{1}, 1};
   std::uint64_t combined_diffs_ = 0;
 };
 

@@ -33,7 +33,8 @@ void open_batch::reply(message_caller<track_reply>& to, expected<track_reply>&& 
 // last update. Otherwise a handler that takes a second would delay the first of 32 by 31 seconds.
 void open_batch::reply(message_caller<update_reply>& to, expected<update_reply>&& result) {
   const bool is_alone = updates_.empty() && self_.mailbox().empty();
-  if (!result || is_alone || followers_.may_hold() || !to.takes_reply())
+  if (!result || is_alone || followers_.may_hold() || followers_.caller_gets_diffs()
+      || !to.takes_reply())
     return reply<message_caller<update_reply>>(to, std::move(result));
   updates_.push_back({to.hold(), to.make_promise(), *result});
   const auto now = steady_now();
@@ -66,7 +67,7 @@ void open_batch::publish(std::span<unpublished_step> steps) {
   if (!followers_.may_hold()) return;
   for (auto& one : tracks_.take_replies()) {
     const auto actor = one.caller;
-    followers_.send_confirmation(actor, [x = std::move(one)]() mutable { x.to.deliver(x.reply); });
+    followers_.send_message(actor, [x = std::move(one)]() mutable { x.to.deliver(x.reply); });
   }
 }
 

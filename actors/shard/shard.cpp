@@ -140,8 +140,9 @@ void shard::stop(bool bye) { shut_down(bye, {}); }
 
 void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
-  followers_batch().before_call(stop_msg{});
+  followers_batch().end();
   memory_->driver.shut_down(bye);
+  subscribers_.stop();
   phase_ = phase::stopping;
   pool_->publish(number_, {});
   // A program monitors a shard of `spawn_shard` itself. CAF 1.2 tells monitors before `on_exit`.

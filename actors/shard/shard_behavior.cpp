@@ -69,9 +69,7 @@ auto shard::handler_for() {
     constexpr auto row = row_of<Message>;
     const message_scope scope{*this, row};
     if constexpr (row.route == routing::as_a_whole) {
-      followers_batch().before_call(call);
-      if (const auto tracker = pool_->supervisor())
-        return compat::delegate(this, tracker, call);
+      if (const auto tracker = pool_->supervisor()) return compat::delegate(this, tracker, call);
       return make_error(errc::shutting_down);
     } else {
       const auto sent = row.is_ask ? ask_times_.take(*current_mailbox_element()) : millis{0};

@@ -344,6 +344,8 @@ void shard::deliver(const cluster::dispatch_order::released& messages) {
   parts_->dispatches.deliver(messages, [this](const auto& packet, auto bytes) {
     parts_->keys.receive(packet.from, bytes, packet.arrived);
   });
+  followers_batch()
+      .end(); // These messages cannot wait, since their peer's sync may follow at once.
 }
 
 void shard::on_inbox_served() {
@@ -370,7 +372,7 @@ void shard::carry_out(cluster::actions& actions) {
   parts_->syncs.after_report(actions);
   for (auto& [topic, key, actor, winner] : actions.replaced)
     if (const auto loser = memory_->monitors.find(actor))
-      followers_batch().send_confirmation(
+      followers_batch().send_message(
           actor, [loser, news = replaced_msg{std::move(topic), std::move(key), std::move(winner)}] {
             compat::anon_send(caf::actor_cast<caf::actor>(loser.get()), news);
           });

@@ -115,6 +115,10 @@ void subscriber_feed::send_anyway(subscriber& to, const shared_diff& changes, st
   send(to, bytes, diff_msg{to.claim->id, shard_, changes});
 }
 
+void subscriber_feed::send_rest(subscriber& to, const shared_diff& changes) {
+  send(to, std::nullopt, diff_msg{to.claim->id, shard_, changes});
+}
+
 // -- states ---------------------------------------------------------------------------
 
 void subscriber_feed::resync(std::uint64_t subscription) {
@@ -173,7 +177,7 @@ void subscriber_feed::finish_state(std::uint64_t subscription, std::vector<prese
 // -- credit ---------------------------------------------------------------------------
 
 template <class Message>
-void subscriber_feed::send(subscriber& to, std::size_t bytes, Message message) {
+void subscriber_feed::send(subscriber& to, std::optional<std::size_t> bytes, Message message) {
   const auto receiver = cluster::held_actor::of(to.who);
   if (!receiver) return; // The shard will hear of its exit.
   // On CAF 0.17, an actor that exits may leave requests without a response forever.
@@ -183,13 +187,19 @@ void subscriber_feed::send(subscriber& to, std::size_t bytes, Message message) {
     });
     prune_at_ = 2 * in_flight_.size() + 1024;
   }
-  if (bytes == 0) await_acks(); // No diff may ever come to take them.
-  to.credit.sent(bytes);
+  if (bytes == 0U) await_acks(); // No diff may ever come to take them.
+  if (bytes) to.credit.sent(*bytes);
   in_flight_.emplace(++sent_, in_flight{to.id, bytes, now_});
-  if (to.held)
+  if (to.held) {
     to.held->emplace_back(sent_, caf::make_message(std::move(message)));
-  else
+  } else if (order_ != nullptr && order_->must_wait(to.who.id()) && !to.is_paced()) {
+    auto later = [this, receiver, number = sent_, x = std::move(message)]() mutable {
+      compat::numbered_request(self_, receiver, number, std::move(x));
+    };
+    order_->hold_diff(to.who.id(), std::move(later), bytes.value_or(0));
+  } else {
     compat::numbered_request(self_, receiver, sent_, std::move(message));
+  }
 }
 
 void subscriber_feed::await_acks() {
@@ -206,11 +216,12 @@ void subscriber_feed::return_credit(millis now) {
     const auto message = in_flight_.extract(number);
     if (!message) continue;
     const auto& [subscription, bytes, sent] = message.mapped();
+    if (!bytes) continue;
     auto* from = subscriptions_.find(subscription);
     if (from == nullptr) continue;
     from->unread_copy = nullptr; // A copy is sent only when nothing else is in flight.
-    if (from->credit.answered(bytes)) caught_up_.push_back(from->id);
-    if (bytes != 0 && from->credit.messages() != 0)
+    if (from->credit.answered(*bytes)) caught_up_.push_back(from->id);
+    if (*bytes != 0 && from->credit.messages() != 0)
       backlog_.wait = std::max(backlog_.wait, now - sent);
   }
   if (in_flight_.empty() && std::exchange(awaits_acks_, false)) acks_.set_awaited(false);

@@ -19,6 +19,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -40,11 +41,24 @@ struct remove_subscription {
 
 class subscriber_feed {
 public:
+  /// Keeps states and diffs in order with the shard's other output.
+  class order {
+  public:
+    using action = std::function<void()>;
+    virtual bool must_wait(std::uint64_t actor) const = 0;
+    /// `bytes` is what the diff takes of the actor's credit.
+    virtual void hold_diff(std::uint64_t actor, action, std::size_t bytes) = 0;
+
+  protected:
+    ~order() = default;
+  };
+
   /// `self` sends the messages. A state of more than `limits::batch` presences becomes a job of
   /// `copies`, which the caller must run. `on_acks` must arrange for a later call of `take_acks`.
   subscriber_feed(caf::local_actor& self, std::uint32_t shard, const limits&, subscription_table&,
                   long_copies& copies, std::function<void()> on_acks);
 
+  void set_order(order& keeper) noexcept { order_ = &keeper; }
   /// Starts to serve this table, and sends its state to the subscribers that exist already.
   void open(const crdt::presence_table&);
 
@@ -61,12 +75,14 @@ public:
   void send_diff(const shared_diff&, millis now,
                  const subscription_table::follower_sink& = nullptr);
 
-  /// Returns the credit of the collected responses. Call it before a series of the next two.
+  /// Returns the credit of the collected responses. Call it before a series of the next three.
   void begin_sending(millis now);
   /// Returns false if the diff is not sent now.
   bool offer(subscriber&, const shared_diff&, std::size_t bytes);
   /// Sends it without regard to credit. `bytes` is 0 for a diff in place of a state.
   void send_anyway(subscriber&, const shared_diff&, std::size_t bytes);
+  /// Sends a diff that takes no credit, since an earlier one was offered with the bytes of both.
+  void send_rest(subscriber&, const shared_diff&);
 
   /// How far the slowest subscribers are behind.
   struct backlog {
@@ -90,7 +106,8 @@ private:
   /// A message that its subscriber has not acknowledged yet.
   struct in_flight {
     std::uint64_t subscription;
-    std::size_t bytes; ///< Is 0 for a state, and for a diff in its place.
+    /// Is 0 for a state, and for a diff in its place. Is empty if it has taken no credit.
+    std::optional<std::size_t> bytes;
     millis sent;
   };
 
@@ -101,7 +118,7 @@ private:
   std::vector<presence_list> begin_copy(subscriber&);
   void finish_state(std::uint64_t subscription, std::vector<presence>);
   template <class Message>
-  void send(subscriber&, std::size_t bytes, Message);
+  void send(subscriber&, std::optional<std::size_t> bytes, Message);
 
   caf::local_actor* self_;
   std::uint32_t shard_;
@@ -109,6 +126,7 @@ private:
   subscription_table& subscriptions_;
   long_copies& copies_;
   std::function<void()> on_acks_;
+  order* order_ = nullptr;
   const crdt::presence_table* table_ = nullptr;
   std::unordered_map<std::uint64_t, in_flight> in_flight_; ///< The key is the request's number.
   std::size_t prune_at_ = 0; ///< The size of `in_flight_` at which it is pruned next.

@@ -50,6 +50,16 @@ bool subscriber_credit::copied() noexcept {
 
 // -- subscribers --------------------------------------------------------------------
 
+// Each group collects all changes for itself, so there must be few. The scale has the usual values,
+// and no step of more than a third.
+millis subscriber::interval() const noexcept {
+  const auto wanted = claim->interval;
+  if (wanted <= millis{10}) return wanted;
+  for (millis unit{1};; unit *= 10)
+    for (const auto step : {10, 12, 15, 20, 25, 30, 40, 50, 60, 80})
+      if (step * unit >= wanted) return step * unit;
+}
+
 subscription_table::group& subscription_table::entry_of(const subscriber& x) {
   if (x.what == selection::all) return all_;
   return (x.what == selection::topic ? by_topic_ : by_prefix_)[x.text];
@@ -77,7 +87,7 @@ bool subscription_table::remove(std::uint64_t id) {
   auto& entry = entry_of(gone);
   entry.subscribers.erase(id);
   if (gone.is_follower()) --followers_;
-  if (gone.is_paced() && !group_of(gone)) entry.paced.erase(gone.claim->interval);
+  if (gone.is_paced() && !group_of(gone)) entry.paced.erase(gone.interval());
   if (--entry.size == 0 && gone.what != selection::all)
     (gone.what == selection::topic ? by_topic_ : by_prefix_).erase(gone.text);
   by_actor_.erase({gone.who.id(), id});
@@ -114,38 +124,16 @@ bool subscription_table::has_actor(std::uint64_t actor) const {
   return at != by_actor_.end() && at->first == actor;
 }
 
-bool subscription_table::watches(std::uint64_t actor, std::string_view topic) const {
-  const auto own = ids_of(actor, max_searched);
-  return own.size() == max_searched || std::ranges::any_of(own, [&](std::uint64_t id) {
-           const auto& one = by_id_.at(id);
-           return !one.is_paced() && selects(one.what, one.text, topic);
-         });
-}
-
-std::vector<std::string_view> subscription_table::topics_of(std::uint64_t actor) const {
-  std::vector<std::string_view> topics;
-  const auto own = ids_of(actor, max_searched);
-  if (own.size() == max_searched) return {""};
-  for (const auto id : own) {
-    const auto& one = by_id_.at(id);
-    if (one.is_paced()) continue;
-    topics.push_back(one.text);
-    if (one.what != selection::topic) return {""};
-  }
-  return topics;
-}
-
-bool subscription_table::any_group_of(
-    std::string_view topic, const std::function<bool(const follower_group&)>& test) const {
-  const auto passes = [&test](const group& some) { return some.followers && test(*some.followers); };
-  const auto exact = by_topic_.find(topic);
-  if (passes(all_) || (exact != by_topic_.end() && passes(exact->second))) return true;
-  bool found = false;
-  each_prefix(topic, [&](const std::string&, const group& some) {
-    found = passes(some);
-    return !found;
-  });
-  return found;
+void subscription_table::for_each_group_of(std::string_view topic,
+                                           const std::function<void(follower_group&)>& visit) {
+  const auto visit_followers = [&visit](const std::string& /*text*/, const group& some) {
+    if (some.followers) visit(*some.followers);
+    return true;
+  };
+  visit_followers({}, all_);
+  each_prefix(topic, visit_followers);
+  if (const auto exact = by_topic_.find(topic); exact != by_topic_.end())
+    visit_followers(exact->first, exact->second);
 }
 
 bool subscription_table::wanted(std::string_view topic) const {

@@ -88,6 +88,7 @@ private:
 // Sends no messages: `route` calls back for each diff to deliver.
 
 class follower_group;
+struct first_diff;
 
 struct subscriber {
   std::uint64_t id = 0; ///< the key of its claim
@@ -105,18 +106,17 @@ struct subscriber {
 
   // Only a follower has these.
   follower_group* group = nullptr;     ///< Is set once it may have its first diff.
+  std::shared_ptr<first_diff> first{}; ///< Is set from its admission until that diff is sent.
+  /// Its position in the group's `change_log`. Until its admission, it is the earliest possible one.
+  std::uint64_t cursor = 0;
   std::uint64_t missed_from = 0;       ///< Its position in `missed_changes`, while it is behind.
   std::shared_ptr<void> unread_copy{}; ///< See `shared_copies::hand_out`.
 
   bool is_follower() const noexcept { return claim && claim->follower; }
   bool is_paced() const noexcept { return claim && claim->interval > millis{0}; }
+  /// Returns the interval of its group, which is its own, rounded up to a coarse scale.
+  millis interval() const noexcept;
 };
-
-/// An empty topic stands for any.
-inline bool selects(selection what, std::string_view text, std::string_view topic) noexcept {
-  if (what == selection::all || topic.empty()) return true;
-  return what == selection::topic ? topic == text : topic.starts_with(text);
-}
 
 class subscription_table {
 public:
@@ -130,18 +130,12 @@ public:
   /// Returns the subscriptions of one actor, up to `limit` of them.
   std::vector<std::uint64_t> ids_of(std::uint64_t actor, std::size_t limit = SIZE_MAX) const;
   bool has_actor(std::uint64_t actor) const;
-  // These three ignore paced followers, whose diffs keep no order with anything.
-  /// Returns false only if the actor gets no diffs of that topic. An empty topic stands for any.
-  bool watches(std::uint64_t actor, std::string_view topic) const;
-  /// Returns topics that cover all diffs of the actor. An empty topic stands for any.
-  std::vector<std::string_view> topics_of(std::uint64_t actor) const;
-  /// Returns true if one of the groups that follow the topic passes the test.
-  bool any_group_of(std::string_view topic,
-                    const std::function<bool(const follower_group&)>& test) const;
+  /// Visits the groups that follow the topic, except for paced ones.
+  void for_each_group_of(std::string_view topic, const std::function<void(follower_group&)>&);
   bool has_followers() const noexcept { return followers_ != 0; }
   /// The group of that follower's selector and interval, which the caller creates and destroys.
   std::shared_ptr<follower_group>& group_of(const subscriber& x) {
-    return x.is_paced() ? entry_of(x).paced[x.claim->interval] : entry_of(x).followers;
+    return x.is_paced() ? entry_of(x).paced[x.interval()] : entry_of(x).followers;
   }
 
   bool wants_first_and_last() const noexcept { return counting_ != 0; }
@@ -162,9 +156,6 @@ private:
     std::size_t size = 0; ///< Counts all subscriptions of this selector.
   };
   using index = std::map<std::string, group, std::less<>>;
-
-  /// An actor that follows a million topics must not cost a million steps for each of its calls.
-  static constexpr std::size_t max_searched = 256;
 
   group& entry_of(const subscriber&);
   /// Calls `f(prefix, group)` for each prefix of the topic, the longest first, until it

@@ -19,9 +19,10 @@ struct followed_room {
     REQUIRE(joins_by_diff() == "0 ");
   }
 
-  void follow() {
+  void follow(std::uint64_t own_id = 0) {
     const auto claim = std::make_shared<rollcall::actors::subscription_claim>();
-    const auto id = claim->id = subscriptions.size() + 1;
+    const auto id = subscriptions.size() + 1;
+    claim->id = own_id == 0 ? id : own_id;
     claim->follower = std::make_shared<char>();
     claim->state = rollcall::actors::subscription_claim::status::confirmed;
     feed.add({id, reader->address(), rollcall::selection::topic, "room", false, {}, {}, claim});
@@ -31,6 +32,7 @@ struct followed_room {
   void join(const std::string& key) {
     feed.send_diff(std::make_shared<const rollcall::diff>(diff_of(key)), 0ms,
                    [this](auto& group, const auto& part) { followers.add(group, part); });
+    batch.end_if_full();
   }
   static rollcall::diff diff_of(const std::string& key) {
     const rollcall::presence user{"room", key, {}, {}, {}, rollcall::ref{}};
@@ -51,6 +53,7 @@ struct followed_room {
   const rollcall::limits limits = [] {
     rollcall::limits x;
     x.batch = 0; // Even a single follower is a crowd.
+    x.subscriber_credit = 16;
     x.subscriber_credit_bytes = 12 * rollcall::actors::memory_of(diff_of("a"));
     return x;
   }();
@@ -61,17 +64,17 @@ struct followed_room {
   rollcall::actors::long_copies copies;
   rollcall::actors::subscriber_feed feed{*shard.ptr(), 0, limits, subscriptions, copies, [] {}};
   rollcall::actors::follower_feed followers{feed, limits, subscriptions, copies, [](auto) {}};
-  rollcall::actors::follower_batch batch{*shard.ptr(), feed, followers};
+  rollcall::actors::follower_batch batch{*shard.ptr(), limits, feed, followers};
 };
 
 } // namespace
 
 TEST_CASE_METHOD(followed_room, "follower_batch: it is due 25 ms after its first message began") {
   for (const auto began : {1s, 2s}) {
-    join("a");
-    CHECK_FALSE(batch.is_due(began, began + 10ms));
-    CHECK_FALSE(batch.is_due(began + 10ms, began + 25ms));
-    CHECK(batch.is_due(began + 25ms, began + 26ms));
+    follow();
+    CHECK_FALSE(batch.must_end(began, began + 10ms));
+    CHECK_FALSE(batch.must_end(began + 10ms, began + 25ms));
+    CHECK(batch.must_end(began + 25ms, began + 26ms));
     batch.end();
   }
 }
@@ -101,16 +104,42 @@ TEST_CASE_METHOD(followed_room, "follower_batch: the last to fall behind catches
 
 TEST_CASE_METHOD(followed_room, "follower_batch: it lasts longer for many followers") {
   while (subscriptions.size() < 1500) follow();
-  CHECK_FALSE(batch.is_due(0ms, 30ms));
-  CHECK(batch.is_due(30ms, 31ms));
+  CHECK_FALSE(batch.must_end(0ms, 30ms));
+  CHECK(batch.must_end(30ms, 31ms));
 }
 
 TEST_CASE_METHOD(followed_room, "follower_batch: a diff takes at most a quarter of the credit") {
   for (const auto* key : {"a", "b", "c"}) join(key);
   CHECK(joins_by_diff().empty());
   join("d");
-  batch.end();
   CHECK(joins_by_diff() == "3 1 ");
+}
+
+TEST_CASE_METHOD(followed_room, "follower_batch: it ends before its diffs use up the credit") {
+  const auto nothing = std::make_shared<const rollcall::diff>();
+  auto& who = *subscriptions.find(1);
+  const bool is_in_log = GENERATE(false, true);
+  join("a");
+  int held = 0;
+  for (; followers.has_unsent(); ++held) {
+    followers.cut("room");
+    is_in_log ? followers.add(*who.group, nothing) : feed.send_anyway(who, nothing, 0);
+    batch.end_if_full();
+  }
+  CHECK(held == 5);
+  CHECK(joins_by_diff() == "1 0 0 0 0 0 ");
+}
+
+TEST_CASE_METHOD(followed_room, "follower_batch: no first diff is older than the call of follow") {
+  const bool has_waited = GENERATE(false, true);
+  const auto id = rollcall::actors::next_subscription_key();
+  follow(); // Its first diff is the one that the next follower may share.
+  batch.end();
+  join("a");
+  follow(has_waited ? id : rollcall::actors::next_subscription_key());
+  batch.send_message(reader->id(), [] {});
+  batch.end();
+  CHECK(joins_by_diff() == (has_waited ? "0 1 1 0 1 " : "0 1 1 0 "));
 }
 
 TEST_CASE_METHOD(followed_room, "follower_batch: a starved process merges as many messages") {
@@ -128,9 +157,7 @@ TEST_CASE_METHOD(followed_room, "follower_batch: a starved process merges as man
 
 TEST_CASE_METHOD(followed_room, "follower_batch: a query's reply follows the diffs of others") {
   join("a");
-  const rollcall::count_msg query{"elsewhere"};
   batch.before_message(caf::actor_cast<caf::strong_actor_ptr>(shard));
-  batch.before_call(query);
   std::string before_reply;
   batch.in_order<rollcall::count_reply>([&](const auto&) { before_reply = joins_by_diff(); })(
       rollcall::count_reply{});
@@ -141,9 +168,7 @@ TEST_CASE_METHOD(followed_room, "follower_batch: a query's reply follows the dif
 
 TEST_CASE_METHOD(followed_room, "follower_batch: lists with large metas fill the queue sooner") {
   join("a");
-  const rollcall::list_msg query{"stage"};
   batch.before_message(caf::actor_cast<caf::strong_actor_ptr>(shard));
-  batch.before_call(query);
   rollcall::presences_reply slides;
   slides.presences.resize(20);
   for (auto& one : slides.presences) one.meta = {{"image", std::string(50'000, 'x')}};
@@ -156,9 +181,6 @@ TEST_CASE_METHOD(followed_room, "follower_batch: lists with large metas fill the
 TEST_CASE_METHOD(followed_room,
                  "follower_batch: a full queue ends it, and keeps a sender's order") {
   join("a");
-  const rollcall::dispatch_key_msg call{"room", "a", {}};
-  batch.before_message(nullptr);
-  batch.before_call(call);
   int in_order = 0;
   for (int i = 0; i < 65'536; ++i) {
     if (i == 65'535) CHECK(in_order == 0);

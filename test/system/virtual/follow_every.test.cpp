@@ -4,6 +4,7 @@
 #include "test/actors/virtual_nodes.hpp"
 
 #include <deque>
+#include <set>
 
 namespace virtual_intervals {
 namespace {
@@ -95,15 +96,53 @@ TEST_CASE_METHOD(stadium,
 
 TEST_CASE_METHOD(stadium, "follow_every: a change after a quiet interval is sent at once") {
   auto& ada = add_follower();
-  at(50ms);
-  enter("guest");
-  depart("guest"); // No diff is sent, so that interval is quiet.
   at(130ms);
   enter("a");
   at(140ms);
   enter("b");
   at(1s);
   CHECK(ada.news() == "0 empty;130 +a!;230 +b!;");
+}
+
+TEST_CASE_METHOD(stadium, "follow_every: an interval whose changes cancel out ends with a diff") {
+  auto& ada = add_follower();
+  at(50ms);
+  enter("guest");
+  send(count_msg{"room"}, ada.actor);
+  depart("guest");
+  at(1s);
+  CHECK(ada.news() == "0 empty;50 counted 1;100 empty;");
+}
+
+TEST_CASE("follow_every: a stop sends the pending diff, also to a follower without credit") {
+  stadium room{{.subscriber_credit = 1}};
+  auto& ada = room.add_follower();
+  const bool is_slow = GENERATE(false, true);
+  if (is_slow) ada.stall(500ms);
+  room.enter("a");
+  room.at(110ms);
+  room.enter("b");
+  room.at(120ms);
+  REQUIRE(room.a.stop());
+  room.at(1s);
+  REQUIRE(ada.diffs.size() == 3);
+  CHECK(with_markers(*ada.diffs[2]) == "+b!");
+  if (!is_slow) CHECK(ada.news() == "0 empty;100 +a!;120 +b!;120 shutting_down;");
+}
+
+TEST_CASE_METHOD(stadium,
+                 "follow_every: many intervals are rounded up to a few, which share diffs") {
+  for (auto interval = 1001ms; interval <= 2000ms; interval += 9ms) add_follower(interval);
+  at(10s);
+  enter("a");
+  at(10'001ms);
+  enter("b");
+  at(20s);
+  std::set<const diff*> last_diffs;
+  for (const auto& one : spectators) last_diffs.insert(one.diffs.back().get());
+  CHECK(last_diffs.size() == 3);
+  CHECK(spectators.front().log.ends_with("10000 +a!;11200 +b!;"));
+  CHECK(spectators.back().log.ends_with("10000 +a!;12000 +b!;"));
 }
 
 TEST_CASE_METHOD(stadium, "follow_every: followers with the same interval share their diffs") {
@@ -148,7 +187,6 @@ TEST_CASE("follow_every: entrants who query their own room get no further diff f
   }
   room.at(1s);
   for (const auto& one : room.spectators) CHECK(one.diffs.size() <= 2);
-  CHECK(room.trace().find("crowd_query") == std::string::npos);
 }
 
 TEST_CASE("follow_every: a plain follower in the same room gets the same as without it") {

@@ -97,7 +97,9 @@ private:
     if (random_.chance(0.5)) query(self, me);
     return {[this, &me, since = run_.net().now()](const diff_msg& diff) {
               // A diff may arrive late, but the diffs so far must fit into the time so far.
-              run_.require(me.diffs[diff.shard]++ * me.interval <= run_.net().now() - since,
+              // Only a stop sends one early.
+              const auto time = run_.net().now() - since;
+              run_.require(me.diffs[diff.shard]++ * me.interval <= time || me.home->has_ended,
                            "a follower has got more than one diff for each interval");
               for (const auto& changes : *diff.changes) {
                 see(me.seen, changes);
@@ -124,17 +126,17 @@ private:
   void visit(caf::event_based_actor* self, const member& me) {
     const auto key = fmt::format("visitor{}", ++visitors_);
     const auto tracker = me.home->lobby.as_actor();
-    const bool speaks = random_.chance(0.5); // Only a message keeps the leave behind the reply.
     send_request(self, tracker, track_msg{self->address(), topic, key, {{"n", 0}}}, caf::infinite)
         .then(
-            [this, &me, key, speaks, has_started = me.keeps_order()](const track_reply&) {
-              if (speaks) expect_listed(me, key, "a reply");
+            [this, &me, key, has_started = me.keeps_order()](const track_reply&) {
+              expect_listed(me, key, "a reply");
               if (has_started && run_.is_calm())
                 run_.require(me.has_met.contains(key), "a reply has overtaken the join of " + key);
             },
             [](const caf::error& /*draining*/) {});
     const auto whisper = caf::make_message(key, me.home->name);
-    if (speaks) compat::anon_send(tracker, dispatch_msg{topic, caf::make_message(key), true});
+    if (random_.chance(0.5))
+      compat::anon_send(tracker, dispatch_msg{topic, caf::make_message(key), true});
     if (random_.chance(0.3))
       compat::anon_send(tracker, dispatch_key_msg{topic, any_key(), whisper});
     if (random_.chance(0.3)) call(self, me, ask_msg{topic, any_key(), whisper}, [](const auto&) {});

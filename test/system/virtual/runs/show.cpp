@@ -67,31 +67,41 @@ caf::behavior show::play(caf::event_based_actor* self, player& me) {
         .then([this](const reply_of<Message>&) { count_arrival(); });
   };
   if (me.plays == role::in_crowd) follow(self, home_.lobby, on_topic(stage_));
-  if (me.plays == role::own_selector) follow(self, home_.lobby, on_prefix(stage_));
+  if (me.plays == role::own_selector) {
+    follow(self, home_.lobby, on_prefix(stage_));
+    ++arrivals_; // Its reply may precede its first diff, since all shards must handle the `follow`.
+  }
   if (me.plays == role::subscriber) call(subscribe_msg{self->ctrl(), selection::topic, stage_});
   for (const auto& topic : {stage_, seats_})
     call(track_msg{self->address(), topic, me.key, {{"n", 0}}});
-  return {
-      [this, &me](const diff_msg& diff) { see(me, *diff.changes); },
-      [&me](const state_msg& state) {
-        for (const auto& one : state.presences) me.listed.insert(one.key);
-      },
-      [this, &me](std::uint64_t number) { note(me, {number, news::message}); },
-      [&me](std::int32_t heard_of) { me.hearsay.emplace(heard_of, me.received); },
-      [this, &me](const count_reply& reply) {
-        if (note_reply(me, {action::count}) >= me.follows_from)
-          run_.require(reply.keys == me.listed.size(), "a player's count differs from its diffs");
-      },
-      [this, &me](const track_reply&) { note_reply(me, {action::join}); },
-      [this, &me](const update_reply&) { note_reply(me, {action::update}); },
-      [this, &me](const presences_reply&) {
-        note_reply(me, {action::list, action::lookup});
-      },
-      [this, &me](const ask_reply&) { note_reply(me, {action::ask}, news::late_reply); },
-      [this, &me](const dispatch_reply&) {
-        note_reply(me, {action::broadcast, action::announcement, action::whisper},
-                   news::late_reply);
-      }};
+  return {[this, &me](const diff_msg& diff) {
+            see(me, *diff.changes);
+            if (me.plays == role::own_selector && diff.shard == home_.lobby.shard_of(stage_)
+                && !std::exchange(me.has_arrived, true))
+              count_arrival();
+          },
+          [&me](const state_msg& state) {
+            for (const auto& one : state.presences) me.listed.insert(one.key);
+          },
+          [this, &me](std::uint64_t number) {
+            note(me, {number, news::message});
+          },
+          [&me](std::int32_t heard_of) { me.hearsay.emplace(heard_of, me.received); },
+          [this, &me](const count_reply& reply) {
+            if (note_reply(me, {action::count}) >= me.follows_from)
+              run_.require(reply.keys == me.listed.size(),
+                           "a player's count differs from its diffs");
+          },
+          [this, &me](const track_reply&) { note_reply(me, {action::join}); },
+          [this, &me](const update_reply&) { note_reply(me, {action::update}); },
+          [this, &me](const presences_reply&) {
+            note_reply(me, {action::list, action::lookup});
+          },
+          [this, &me](const ask_reply&) { note_reply(me, {action::ask}, news::late_reply); },
+          [this, &me](const dispatch_reply&) {
+            note_reply(me, {action::broadcast, action::announcement, action::whisper},
+                       news::late_reply);
+          }};
 }
 
 void show::see(player& me, const diff& changes) {
@@ -199,8 +209,9 @@ void show::judge_completeness(const player& me) {
   for (std::size_t number = 0; number < script_.size(); ++number) {
     const auto& [what, host, key] = script_[number];
     const auto expect = [&](news kind, bool is_due) {
-      run_.require(me.at.contains({number, kind}) == is_due,
-                   fmt::format("{} has missed step {} of {}, or another's", me.key, number, stage_));
+      run_.require(
+          me.at.contains({number, kind}) == is_due,
+          fmt::format("{} has missed step {} of {}, or another's", me.key, number, stage_));
     };
     // A first diff may show a later moment than that of `follow`, but must not omit a visit.
     if (me.plays != role::latecomer)

@@ -1,5 +1,6 @@
-// A few players send one burst of changes, messages and queries to a topic that a crowd follows. The
-// script of that burst is the order of the shard's mailbox, and two rules are judged against it:
+// A few players send one burst of changes, messages and queries to a topic that a crowd follows.
+// The script of that burst is the order of the shard's mailbox, and two rules are judged against
+// it:
 //
 // 1. Each player gets its diffs, replies and messages in that order.
 // 2. A player that gets a reply or a message tells all others by a plain message. By then, each
@@ -58,10 +59,11 @@ private:
     role plays;
     caf::actor actor{};
     caf::event_based_actor* self = nullptr;
-    std::size_t follows_from = 0;         ///< The step at which a latecomer follows.
-    std::size_t received = 0;             ///< The number of its diffs, replies and messages.
-    std::size_t first_diff = 0;           ///< The one of those that was its first diff.
-    std::map<event, std::size_t> at{};    ///< The one of those that has told of each event.
+    bool has_arrived = false;
+    std::size_t follows_from = 0;      ///< The step at which a latecomer follows.
+    std::size_t received = 0;          ///< The number of its diffs, replies and messages.
+    std::size_t first_diff = 0;        ///< The one of those that was its first diff.
+    std::map<event, std::size_t> at{}; ///< The one of those that has told of each event.
     std::map<std::size_t, std::size_t> hearsay{}; ///< `received` when it first heard of a step.
     std::set<std::string> listed{};
   };
