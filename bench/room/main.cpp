@@ -5,6 +5,7 @@
 
 #include <ctime>
 #include <fstream>
+#include <map>
 
 namespace {
 
@@ -127,7 +128,9 @@ enum command : std::int32_t {
   asks = 32,
   whispers = 64,
   counts = 128,
-  reads_page = 256
+  reads_page = 256,
+  follows_after_reply = 512,
+  follows_first = 1024
 };
 
 /// How the sessions learn of the changes.
@@ -196,9 +199,7 @@ private:
 
   void start_following(caf::event_based_actor* self, const std::string& room) const {
     if (how_ == feed::follow) follow(self, home_.lobby, on_topic(room));
-#ifndef ROOM_BEFORE_0_17
     if (how_ == feed::every) follow_every(self, home_.lobby, on_topic(room), 100ms);
-#endif
   }
 
   caf::behavior session(caf::event_based_actor* self, long number) {
@@ -216,6 +217,7 @@ private:
             [add, known](const state_msg& state) { add(weigh(state.presences) - *known); },
             [](const std::string& /*chat*/) {},
             [=, this](std::int32_t what) {
+              if ((what & follows_first) != 0) start_following(self, room);
               if ((what & enters) != 0)
                 me.set(room, "user" + std::to_string(number), {{"seen", *known}});
               if ((what & follows) != 0) start_following(self, room);
@@ -233,8 +235,12 @@ private:
     const auto call = [&]<class Message>(Message message) {
       ++open_calls_;
       send_request(self, home_.lobby, std::move(message), caf::infinite)
-          .then([this](const reply_of<Message>& /*reply*/) { --open_calls_; },
-                [](const caf::error& why) { rates::fail(render(why)); });
+          .then(
+              [this, self, what](const reply_of<Message>& /*reply*/) {
+                if ((what & follows_after_reply) != 0) start_following(self, "room");
+                --open_calls_;
+              },
+              [](const caf::error& why) { rates::fail(render(why)); });
     };
     const auto previous = last_entrant_.exchange(number);
     const auto member = "user" + std::to_string(previous < 0 ? number : previous);
@@ -242,9 +248,7 @@ private:
     if ((what & asks) != 0) call(ask_msg{"room", member, caf::make_message("hi"), 60'000});
     if ((what & whispers) != 0) call(dispatch_key_msg{"room", member, caf::make_message("hi")});
     if ((what & counts) != 0) call(count_msg{"room"});
-#ifndef ROOM_BEFORE_0_17
     if ((what & reads_page) != 0) call(page_msg{"room", member, 50});
-#endif
   }
 
   /// It responds only after `resume`.
@@ -285,7 +289,6 @@ private:
   costs.print_and_exit(0, all.diffs());
 }
 
-#ifndef ROOM_BEFORE_0_17
 /// Prints the CPU time for a page of 50 keys at a random place in a topic of that size.
 [[noreturn]] void read_pages(process& home, long size) {
   constexpr std::size_t rounds = 200, in_flight = 100;
@@ -306,28 +309,41 @@ private:
   std::cout << fmt::format("cpu_ns {:.0f}", cpu / (rounds * in_flight)) << std::endl;
   std::_Exit(0);
 }
-#endif
 
 } // namespace
 
 int main(int argc, char** argv) {
-  const std::array kinds{"enter",  "trickle",     "chat",    "update",         "watch",
-                         "deploy", "small_rooms", "miss",    "miss_staggered", "miss_subscribed",
-                         "query",  "ask",         "whisper", "refresh",        "count",
-                         "page",   "pages"};
+  // What each session is told to do. The works with 0 have their own steps.
+  const std::map<std::string, std::int32_t> kinds{
+      {"enter", enters | follows},
+      {"trickle", enters | follows},
+      {"chat", enters | follows},
+      {"deploy", enters | follows},
+      {"query", enters | follows | queries},
+      {"ask", enters | follows | asks},
+      {"whisper", enters | follows | whispers},
+      {"count", enters | follows | counts},
+      {"page", enters | follows | reads_page},
+      {"follow_first", follows_first | enters},
+      {"count_first", enters | counts | follows_after_reply},
+      {"update", enters},
+      {"update_whisper", enters | whispers},
+      {"refresh", 0},
+      {"watch", 0},
+      {"small_rooms", 0},
+      {"miss", 0},
+      {"miss_staggered", 0},
+      {"miss_subscribed", 0},
+      {"pages", 0}};
   const std::array feeds{"follow", "every", "read"};
   const std::string work = argc == 4 || argc == 5 ? argv[1] : "";
   const auto named = std::ranges::find(feeds, std::string{argc == 5 ? argv[4] : "follow"});
-  if (std::ranges::count(kinds, work) == 0 || named == feeds.end())
+  if (!kinds.contains(work) || named == feeds.end())
     rates::fail("the arguments are WORK SESSIONS ON_PEER [HOW]: see bench/README.md");
   const auto how = static_cast<feed>(named - feeds.begin());
   if (how != feed::follow && work.starts_with("miss")) rates::fail("this work takes no HOW");
   if (how == feed::read && (work == "watch" || work == "small_rooms" || work == "deploy"))
     rates::fail("this work has no baseline that only reads");
-#ifdef ROOM_BEFORE_0_17
-  if (how == feed::every || work.starts_with("page"))
-    rates::fail("this needs a release after 0.16");
-#endif
   const auto size = std::strtol(argv[2], nullptr, 10);
   const auto on_peer = std::strtol(argv[3], nullptr, 10);
   if (size <= 0 || size % 20 != 0 || on_peer < 0)
@@ -342,12 +358,10 @@ int main(int argc, char** argv) {
   or_fail(home.lobby.ask_all<void>("nobody", caf::make_message(1)));
   or_fail(home.lobby.track(home.owner, "nodes", "new"));
   if (work.starts_with("miss")) miss_updates(home, size, on_peer, work);
-#ifndef ROOM_BEFORE_0_17
   if (work == "pages") read_pages(home, size);
-#endif
 
   crowd all{home, size, work == "small_rooms" ? size / 20 : 1, how};
-  if (work == "update" || work == "refresh") {
+  if (work.starts_with("update") || work == "refresh") {
     all.tell_all(enters);
     wait_until([&] { return std::cmp_equal(home.lobby.count("room"), size + on_peer); });
     all.tell_all(follows);
@@ -364,8 +378,8 @@ int main(int argc, char** argv) {
       for (const auto line = caf::make_message("hello");; std::this_thread::sleep_for(100ms))
         compat::anon_send(home.lobby.as_actor(), dispatch_msg{"room", line, true});
     }}.detach();
-  if (work == "update") {
-    all.tell_all(enters);
+  if (work.starts_with("update")) {
+    all.tell_all(kinds.at(work));
     all.await_weight(2 * size + on_peer);
   } else if (work == "refresh") {
     all.tell_first(size / 3, enters, 10s);
@@ -379,10 +393,7 @@ int main(int argc, char** argv) {
     all.tell_all(enters);
     all.await_weight(40);
   } else {
-    const auto call = (work == "query" ? queries : 0) | (work == "ask" ? asks : 0)
-                      | (work == "whisper" ? whispers : 0) | (work == "count" ? counts : 0)
-                      | (work == "page" ? reads_page : 0);
-    all.tell_all(enters | follows | call, work == "trickle" || work == "chat" ? 10s : 0s);
+    all.tell_all(kinds.at(work), work == "trickle" || work == "chat" ? 10s : 0s);
     all.await_weight(size + on_peer);
   }
   if (old != nullptr) wait_until([&] { return std::cmp_equal(peer.leaves + peer.messages, size); });
