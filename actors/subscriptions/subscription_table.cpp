@@ -57,7 +57,7 @@ millis subscriber::interval() const noexcept {
   if (wanted <= millis{10}) return wanted;
   for (millis unit{1};; unit *= 10)
     for (const auto step : {10, 12, 15, 20, 25, 30, 40, 50, 60, 80})
-      if (step * unit >= wanted) return step * unit;
+      if (step * unit >= wanted) return std::min<millis>(step * unit, std::chrono::days{1});
 }
 
 subscription_table::group& subscription_table::entry_of(const subscriber& x) {
