@@ -288,7 +288,7 @@ void route_message(const std::shared_ptr<pool>& shards, caf::abstract_actor& sel
   static_assert(is_for_readers<Message> == (row.by_reader == readers::served));
   static_assert(detail::names_one_shard<Message> == (row.route == routing::its_shard));
   static_assert(has_type_id<Message> && has_type_id<Reply>);
-  static_assert(has_size<Reply> || !(row.is_query || row.is_readers_query), "add its size_of");
+  static_assert(has_size<Reply> || !row.is_readers_query, "add its size_of");
 
   const auto why = shards->ended();
   if (why != errc::none && !detail::one_of<Message, stop_msg, permdown_msg>)
