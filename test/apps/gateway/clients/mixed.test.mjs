@@ -76,7 +76,7 @@ for (const [direction, executables] of Object.entries(directions)) {
 
 // Starts the previous release and this build. Their link passes through a tap, and `sent` returns what the
 // previous release has written to it.
-async function tappedPair(t, command) {
+async function tappedPair(t, command, ...argsOfOld) {
   const sockets = [], chunks = [], address = `127.0.0.1:${await freePort()}`, advertised = await freePort()
   const tap = createServer(near => {
     const far = dial(address.split(":")[1], "127.0.0.1")
@@ -86,8 +86,8 @@ async function tappedPair(t, command) {
   await once(tap, "listening")
   const current = await Program.start(["--name", "b", "--listen", address, "--advertise", `127.0.0.1:${advertised}`], { command })
   // Nothing listens at the address that it advertises, so it is the one that dials.
-  const old = await Program.start(["--name", "a", "--seed", `127.0.0.1:${advertised}`, "--advertise", `127.0.0.1:${await freePort()}`],
-    { command, executable: older })
+  const old = await Program.start(["--name", "a", "--seed", `127.0.0.1:${advertised}`,
+    "--advertise", `127.0.0.1:${await freePort()}`, ...argsOfOld], { command, executable: older })
   t.after(async () => {
     await Promise.all([current.stop(), old.stop()])
     for (const one of sockets) one.destroy()
@@ -120,12 +120,14 @@ test("the previous release sends this one its messages in batches", { skip: !old
   }, "a batch")
 })
 
-test("the previous release asks this one whether it shows the successor of a closed tab", { skip: !older }, async t => {
-  const { old, current, sent } = await tappedPair(t, "gateway")
-  await member(current, "room", "ada")
+test("the previous release asks this one whether it shows a tab that has reloaded", { skip: !older }, async t => {
+  const { old, current, sent } = await tappedPair(t, "gateway", "--leave-grace", "1min")
+  let tries = 0
   await until(async () => {
-    const tab = await member(old, "room", "ada")
+    const key = `user${++tries}`, tab = await member(old, "room", key)
     tab.terminate()
+    await tab.closed
+    await member(current, "room", key)
     return sent().includes("\x05shows" + "\0".repeat(8)) // This is the kind of the message, and its ID.
   }, "the question")
 })
