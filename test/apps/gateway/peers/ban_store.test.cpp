@@ -55,7 +55,7 @@ TEST_CASE_METHOD(gateway_with_file,
   CHECK(responses.empty());
   a.advance(1ms);
   CHECK(responses == "unsaved ");
-  CHECK_THAT(a.warnings.at(0), ContainsSubstring("the disk has not responded"));
+  CHECK(a.warnings.at(0).find("the disk has not responded") != std::string::npos);
   CHECK_FALSE(a.logic->waits_for_peers());
   a.disk_hangs = false;
   a.hanging_operation();
@@ -71,7 +71,7 @@ TEST_CASE_METHOD(gateway_with_file, "ban store: a failed write is logged once, a
   CHECK(responses == "unsaved unsaved unsaved ");
   CHECK(a.appended_bytes == 3 * ban_file::lines_of({{"ada", "", 0s, 1h, 1h}}).size());
   REQUIRE(a.warnings.size() == 1);
-  CHECK_THAT(a.warnings[0], ContainsSubstring(a.disk_error));
+  CHECK(a.warnings[0].find(a.disk_error) != std::string::npos);
   a.disk_error.clear();
   SECTION("by itself") { a.advance(5s); }
   SECTION("at the next ban") {
