@@ -118,10 +118,12 @@ std::string synced_event(std::size_t presences, event_time time) {
   return event_lines("synced", data.member("count", presences).close('}').text());
 }
 
-std::string end_event(std::string_view error, std::string_view message, event_time time) {
+std::string end_event(std::string_view error, std::string_view message, event_time time,
+                      std::optional<millis> ban_end) {
   auto data = begin_event_data("end", time);
-  data.member("error", error).member("message", message).close('}');
-  return event_lines("end", data.text());
+  data.member("error", error).member("message", message);
+  if (ban_end) data.member("expires", ban_end->count());
+  return event_lines("end", data.close('}').text());
 }
 
 std::string keepalive_event(event_time time) {

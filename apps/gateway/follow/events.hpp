@@ -14,6 +14,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -60,7 +61,8 @@ std::string reset_event(std::string_view reason, event_time);
 /// Says that the state is complete.
 std::string synced_event(std::size_t presences, event_time);
 /// Says why the stream ends.
-std::string end_event(std::string_view error, std::string_view message, event_time);
+std::string end_event(std::string_view error, std::string_view message, event_time,
+                      std::optional<millis> ban_end = {});
 /// Shows that an idle stream is alive. It is a comment, and an event, which an EventSource can see.
 std::string keepalive_event(event_time);
 

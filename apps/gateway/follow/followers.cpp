@@ -107,10 +107,12 @@ void followers::remove(const std::string& topic, const std::string& subject, ins
   give_turns(now);
 }
 
-void followers::apply_bans(const std::function<bool(follow_request&)>& update, instant now) {
+void followers::apply_bans(const std::function<std::optional<millis>(follow_request&)>& update,
+                           instant now) {
   for (auto& [number, x] : all_) {
     const auto before = x.request.topics.banned;
-    if (!update(x.request)) end_stream(x, ban_list::reason, ban_list::message, now);
+    if (const auto end = update(x.request))
+      end_stream(x, ban_list::reason, ban_list::message, now, end);
     if (!x.farewell.empty() || x.request.topics.banned == before) continue;
     x.reset_reason = ban_list::reason;
     drop_subscription(x);
@@ -139,9 +141,9 @@ followers::follower* followers::find(id number) {
 }
 
 void followers::end_stream(follower& x, std::string_view error, std::string_view message,
-                           instant now) {
+                           instant now, std::optional<millis> ban_end) {
   if (!x.farewell.empty()) return;
-  x.farewell = end_event(error, message, wall_time_at(now));
+  x.farewell = end_event(error, message, wall_time_at(now), ban_end);
   if (error == disconnected_error && !x.request.backend)
     add_id_to_first_event(x.farewell, removed_event_id);
   drop_subscription(x);

@@ -118,9 +118,10 @@ public:
   /// topic. Those of the backend stay, because a moderator of one topic may name any key.
   void remove(const std::string& topic, const std::string& subject, instant now,
               instant before = instant::max());
-  /// Lets `update` set the banned topics of each stream, and ends the stream if it returns false.
+  /// Lets `update` set the banned topics of each stream, and ends the stream if it returns the end
+  /// of a ban.
   /// A stream whose topics have changed gets its state again.
-  void apply_bans(const std::function<bool(follow_request&)>& update, instant now);
+  void apply_bans(const std::function<std::optional<millis>(follow_request&)>& update, instant now);
   /// Returns true if a stream of a user has this subject.
   bool has_user(const std::string& subject) const;
   /// Appends the subject of each stream.
@@ -167,7 +168,8 @@ private:
   void change_backlog(follower&, F change);
   void drop_subscription(follower&);
   void start_over(follower&, instant now);
-  void end_stream(follower&, std::string_view error, std::string_view message, instant now);
+  void end_stream(follower&, std::string_view error, std::string_view message, instant now,
+                  std::optional<millis> ban_end = {});
   void forget(follower&);
   void write(follower&, std::string text, instant now);
   void send_next(follower&, instant now);

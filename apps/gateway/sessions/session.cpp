@@ -43,9 +43,9 @@ client_setup session::with_checks(client_setup how, session_table& table) {
     return std::ranges::find(removed_from_, topic) == removed_from_.end()
            && table_.turns_away(topic, key, connected_at_);
   };
-  how.is_banned = [this](const std::string& topic, const std::string& key) {
+  how.ban_end = [this](const std::string& topic, const std::string& key) {
     table_.index_key(key, id_);
-    return context_.is_banned(topic, key);
+    return context_.ban_end(topic, key);
   };
   return how;
 }
@@ -325,8 +325,9 @@ void session::fetch_for_page(const list_page& x, const member_list& all) {
   fetch(context_, keys, [weak = weak_from_this(), x, own_keys](const profiles* found) {
     const auto self = weak.lock();
     if (!self) return;
-    if (!self->context_.is_any_banned(x.topic, own_keys)) return self->answer_page(x, found);
-    const auto why = reason(ban_list::reason, ban_list::message);
+    const auto ban_end = self->context_.last_ban_end(x.topic, own_keys);
+    if (!ban_end) return self->answer_page(x, found);
+    const auto why = ban_list::notice(*ban_end);
     self->send({encode_reply(x.join_ref, x.ref, x.topic, false, why), nullptr});
   });
 }
