@@ -195,14 +195,18 @@ int run_gateway(const std::vector<std::string>& args) {
   };
   const auto ban = gateway::server_access::ban;
   beside.operations["ban"] = [&](arguments& in, const defer_reply& defer) {
-    const auto topic = in.maybe_text("topic");
+    const auto topic = in.text_or_null("topic");
     const auto key = in.text("key");
     const auto ttl = in.maybe_time("ttl").value_or(millis{0}); // which is rejected
+    in.maybe_integer("expires"); // An entry of GET /api/bans may be passed on as it is.
+    in.reject_others(); // A misspelt topic must not ban from all topics.
     return in.ok() ? done(ban(*server, topic, key, ttl, defer)) : in.problem();
   };
   beside.operations["unban"] = [&](arguments& in, const defer_reply& defer) {
-    const auto topic = in.maybe_text("topic");
+    const auto topic = in.text_or_null("topic");
     const auto key = in.text("key");
+    in.maybe_integer("expires");
+    in.reject_others();
     return in.ok() ? done(ban(*server, topic, key, std::nullopt, defer)) : in.problem();
   };
   beside.https_expiry = [&] { return server->certificate_expiry(); };
