@@ -80,7 +80,33 @@ bool has_json_field(std::string_view value, std::string_view name) {
   return found;
 }
 
+/// Returns nothing if the JSON text is no object, or has no sender.
+std::optional<std::string> remove_sender(std::string_view object, bool is_inner) {
+  if (!object.starts_with('{')) return std::nullopt;
+  std::string kept;
+  bool has_changed = false;
+  each_part(object, [&](std::string_view part) {
+    auto rest = trim(part);
+    if (rest.empty()) return;
+    const auto name = take_json_string(rest);
+    const auto inner = name == "payload" && !is_inner
+                           ? remove_sender(trim(trim(rest).substr(1)), true) // after the colon
+                           : std::nullopt;
+    has_changed = has_changed || inner || name == "phx_sender";
+    if (name == "phx_sender") return;
+    if (!kept.empty()) kept += ',';
+    kept += inner ? R"("payload":)" + *inner : std::string{part};
+  });
+  return has_changed ? std::optional{"{" + kept + "}"} : std::nullopt;
+}
+
 } // namespace
+
+std::optional<std::string> without_sender(std::string_view payload) {
+  if (payload.find("phx_sender") == payload.npos && payload.find("\\u") == payload.npos)
+    return std::nullopt;
+  return remove_sender(trim(payload), false);
+}
 
 bool is_gateway_event(std::string_view topic, std::string_view event, bool from_backend) {
   if (from_backend) return event.starts_with("phx_") || event.starts_with("presence_");

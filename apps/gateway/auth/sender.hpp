@@ -18,6 +18,10 @@ inline constexpr std::string_view backend_sender = R"({"backend":true})";
 /// is an object.
 void add_sender(std::string& tail, std::string_view sender);
 
+/// Returns a payload without the field `phx_sender`, also in its inner payload; nothing if it has
+/// none. Requires that `payload` is valid JSON.
+std::optional<std::string> without_sender(std::string_view payload);
+
 /// Returns true if a client library would take an event of this name for a message of the gateway.
 /// The backend is kept only from the names that the protocol itself uses.
 bool is_gateway_event(std::string_view topic, std::string_view event, bool from_backend);
