@@ -76,6 +76,8 @@ denial check_request(const grant& rights, const access_request& x, const access_
   case access_to::connect:
   case access_to::list_topics:
     return denial::none;
+  case access_to::scrape:
+    return as.role == caller_role::backend ? denial::none : denial::not_backend;
   case access_to::read_totals:
     if (rights.everything || !rights.literal_topics.empty()
         || std::ranges::any_of(rights.topics, [](const auto& one) { return one.second != 0; }))
@@ -170,6 +172,9 @@ std::string denial_text(const grant& rights, const access_request& x, denial why
   case denial::other_key:
     return "the key must equal the token's sub claim";
   case denial::not_backend:
+    if (x.what == access_to::scrape)
+      return "only the backend may read /metrics here: send a token that has the permission "
+             "backend for *, or use the port of --health";
     return "only the backend may use bans: send a token that has the permission backend for *";
   }
   if (x.what == access_to::read_totals)

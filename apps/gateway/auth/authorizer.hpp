@@ -20,7 +20,8 @@ namespace rollcall::gateway {
 
 enum class access_to : std::uint8_t {
   nothing,     ///< the default, which is always denied
-  monitor,     ///< /health, /ready and /metrics
+  monitor,     ///< /health and /ready
+  scrape,      ///< /metrics
   connect,     ///< open a socket, on which each message is decided by itself
   list_topics, ///< the list must be limited to `readable_patterns`
   read_totals, ///< the names and totals of the nodes
