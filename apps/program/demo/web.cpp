@@ -11,6 +11,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
+#include <filesystem>
 #include <netinet/in.h>
 #include <poll.h>
 #include <random>
@@ -84,6 +86,8 @@ public:
       if (m.runs()) m.process.wait(std::max(left, 0ms));
       m.process.end();
     }
+    std::error_code ignored;
+    if (has_state_) std::filesystem::remove_all(state_, ignored);
   }
 
   bool start() {
@@ -130,7 +134,7 @@ private:
                                   "--listen",       m.address.empty() ? "127.0.0.1:0" : m.address,
                                   "--cluster-name", "rollcall-demo",
                                   "--log-level",    "error"};
-    if (is_gateway) args.insert(args.end(), {"--http", m.http});
+    if (is_gateway) args.insert(args.end(), {"--http", m.http, "--state-directory", state_});
     for (const auto& other : members_)
       if (&other != &m && !other.address.empty())
         args.insert(args.end(), {"--seed", other.address});
@@ -212,6 +216,9 @@ private:
   static constexpr std::size_t web_port = 4000;
 
   terminal& out_;
+  /// The bans of the demo end with it.
+  std::string state_ = std::filesystem::temp_directory_path() / "rollcall-demo-XXXXXX";
+  const bool has_state_ = ::mkdtemp(state_.data()) != nullptr;
   std::vector<member> members_;
   std::vector<person> people_;
   std::mt19937_64 random_{std::random_device{}()};
