@@ -52,6 +52,17 @@ for (const [direction, executables] of Object.entries(directions)) {
     assert.equal((await ada.hear("phx_close"))[4].reason, "banned")
   })
 
+  mixed("a lift arrives, and a gateway that starts gets the bans and lifts", async (t, from, to) => {
+    const banned = async at => (await (await send(at, "GET", "/api/bans")).json()).bans.map(x => x.key).join()
+    for (const key of ["ada", "bob"]) await send(to, "PUT", "/api/bans/" + key, { ttl: "1h" })
+    assert.deepEqual(await (await send(from, "DELETE", "/api/bans/ada")).json(), {})
+    assert.equal(await banned(to), "bob")
+    await to.stop()
+    const late = await Program.start(["--name", "c", "--seed", from.ready.listen], { executable: executables[1] })
+    t.after(() => late.stop())
+    assert.equal(await banned(late), "bob")
+  })
+
   mixed("the requests of a long poll are forwarded to the gateway that has the session", async (t, from, to) => {
     // Only the request that creates the session goes to its gateway.
     class Forwarded extends LongPoll {
