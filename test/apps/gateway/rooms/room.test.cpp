@@ -27,10 +27,16 @@ TEST_CASE("room: the dialect of Supabase gets every leave in a diff") {
     all[i].key = "user" + std::to_string(i);
     all[i].ref.clock = i + 1;
   }
-  a.logic->on_diff({{"realtime:1", std::vector<join>(all.begin(), all.end()), {}}});
+  std::vector<join> joins;
+  std::vector<leave> leaves;
+  for (const auto& x : all) {
+    joins.push_back({x});
+    leaves.push_back({x});
+  }
+  a.logic->on_diff({{"realtime:1", joins, {}}});
   a.advance(1s);
   SECTION("a diff that is larger than the state") {
-    a.logic->on_diff({{"realtime:1", {}, std::vector<leave>(all.begin(), all.end())}});
+    a.logic->on_diff({{"realtime:1", {}, leaves}});
   }
   SECTION("a new state of the tracker") {
     a.logic->topics->on_state("realtime:1", a.last_subscription, {});
