@@ -1,7 +1,7 @@
 // Says which keys and nodes of a topic are busy, so that `ask_any` can skip them.
 //
 // The load is the open requests of this shard. A request that has failed counts for a while longer,
-// so a key that fails at once does not look idle. A key or a node is busy if it has more than 1.5
+// or until its key succeeds, so a key that fails at once does not look idle. A key or a node is busy if it has more than 1.5
 // times its share. With the share itself as the limit, all others would look busy beside a key that
 // reports its failures in quick, ordinary replies.
 //
@@ -10,7 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
+#include <list>
 #include <memory>
 #include <utility>
 
@@ -37,13 +37,18 @@ public:
   std::size_t sum() const noexcept { return own_.sum(); }
   bool is_listed() const noexcept { return !node_.expired(); }
 
-  void add(std::size_t request_load::*part) noexcept {
-    ++(own_.*part);
-    if (const auto node = node_.lock()) ++((*node).*part);
+  void begin() noexcept { change(&request_load::open, own_.open + 1); }
+  void end(bool has_failed) noexcept {
+    change(&request_load::open, own_.open - 1);
+    if (!has_failed) forgiven_ += own_.failed;
+    change(&request_load::failed, has_failed ? own_.failed + 1 : 0);
   }
-  void remove(std::size_t request_load::*part) noexcept {
-    --(own_.*part);
-    if (const auto node = node_.lock()) --((*node).*part);
+  /// The oldest failure no longer counts.
+  void expire_failure() noexcept {
+    if (forgiven_ != 0)
+      --forgiven_;
+    else
+      change(&request_load::failed, own_.failed - 1);
   }
   /// From now on, the key's load does not count for its node.
   void leave() noexcept {
@@ -54,39 +59,52 @@ public:
   }
 
 private:
+  void change(std::size_t request_load::*part, std::size_t value) noexcept {
+    if (const auto node = node_.lock()) (*node).*part += value - own_.*part;
+    own_.*part = value;
+  }
+
   request_load own_;
+  std::size_t forgiven_ = 0; ///< The failures before its last success that have not expired yet.
   std::weak_ptr<request_load> node_;
 };
 
-/// Counts the requests to the keys of one topic.
-class topic_load {
+/// Lets the failures of one topic expire.
+class recent_failures {
 public:
-  struct request {
-    std::shared_ptr<key_load> key;
-    std::uint64_t penalty = 0; ///< A failure counts until that many further requests have begun.
-  };
-
-  /// `round` is the number of the topic's keys plus their open requests. By Little's law, as many
-  /// requests begin during an average one as are open, so the penalty needs no clock.
-  request begin(std::shared_ptr<key_load> key, std::uint64_t round) {
-    ++begun_;
-    while (!failures_.empty() && failures_.begin()->first < begun_)
-      failures_.extract(failures_.begin()).mapped()->remove(&request_load::failed);
-    key->add(&request_load::open);
-    return {std::move(key), failure_factor * (round + 1)};
+  /// Call it for each request. `round` is the number of the topic's keys plus their open requests.
+  /// By Little's law, as many requests begin during an average one as are open, so this needs no
+  /// clock. When the load falls, the failures of a burst expire as soon as new ones would.
+  void before_request(std::uint64_t round) {
+    horizon_ = ++requests_ + failure_factor * (round + 1);
+    std::size_t shortened = 0;
+    for (; !groups_.empty() && groups_.back().last_request > horizon_; groups_.pop_back())
+      shortened += groups_.back().size;
+    if (shortened != 0) groups_.push_back({horizon_, shortened});
+    for (; !groups_.empty() && groups_.front().last_request < requests_; groups_.pop_front())
+      for (auto left = groups_.front().size; left != 0; --left, keys_.pop_front())
+        keys_.front()->expire_failure();
   }
 
-  void add_failure(const request& failed) {
-    failed.key->add(&request_load::failed);
-    failures_.emplace(begun_ + failed.penalty, failed.key);
+  void add(std::shared_ptr<key_load> key) {
+    keys_.push_back(std::move(key));
+    groups_.push_back({horizon_, 1});
   }
 
 private:
   /// A failure counts like a request that takes that many times as long as the average one.
   static constexpr std::uint64_t failure_factor = 16;
 
-  std::uint64_t begun_ = 0;
-  std::multimap<std::uint64_t, std::shared_ptr<key_load>> failures_; ///< By their last request.
+  /// Consecutive failures that expire together.
+  struct group {
+    std::uint64_t last_request;
+    std::size_t size;
+  };
+
+  std::uint64_t requests_ = 0;
+  std::uint64_t horizon_ = 0;
+  std::list<std::shared_ptr<key_load>> keys_; ///< One for each failure, the oldest first.
+  std::list<group> groups_;
 };
 
 } // namespace rollcall::actors

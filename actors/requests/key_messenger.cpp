@@ -24,8 +24,8 @@ const char* ask_failure_text(ask_status status) {
   case ask_status::no_link:
     return "there is no link to the node of this key";
   case ask_status::too_many:
-    return "too many requests are waiting for replies of the actor of this key: check whether it "
-           "hangs, or send fewer requests at a time";
+    return "too many requests are waiting for replies, at this key's actor or in the whole shard: "
+           "check whether an actor hangs, or send fewer requests at a time";
   case ask_status::unsent:
     return "the link to the node of this key was lost, or has reached max_dispatch_backlog";
   case ask_status::unknown_type:

@@ -5,6 +5,9 @@
 #include "test/system/virtual/notice_log.hpp"
 
 #include <deque>
+#ifdef __GLIBC__
+#  include <malloc.h>
+#endif
 
 namespace virtual_typed_services {
 namespace {
@@ -291,6 +294,67 @@ TEST_CASE_METHOD(fleet, "service: a worker that has recovered gets its share aga
   first.is = mood::fine;
   CHECK(jobs_of_first() > 150);
 }
+
+TEST_CASE_METHOD(fleet, "service: the errors of a burst do not overload the others later") {
+  hire("b", {"w1", 15ms});
+  auto& second = hire("c", {"w2", 15ms, mood::failing});
+  const auto any = workers.any(on("a"));
+  for (int i = 0; i < 2000; ++i) submit("a", any, 1min);
+  REQUIRE(net.run_until([&] { return second.jobs > 500; }));
+  second.is = mood::fine;
+  net.advance(GENERATE(13s, 30s)); // The first worker still has jobs, or has none.
+  for (int i = 0; i < 1500; ++i) {
+    if (i == 500) results.clear();
+    submit("a", any, 3s);
+    net.advance(10ms);
+  }
+  CHECK(results.size() > 900);
+  CHECK(failures() == 0);
+}
+
+TEST_CASE_METHOD(fleet, "service: sticky keeps an ID at its worker when their link is full") {
+  using upload_actor = compat::typed_actor<caf::result<void>(std::string)>;
+  std::map<std::string, int> uploads;
+  std::vector<upload_actor> all;
+  for (const std::string node : {"a", "b", "c"})
+    all.push_back(net.system(node).spawn([&, node](upload_actor::pointer self) {
+      own_presence{self, on(node)}.set("pool", node);
+      return upload_actor::behavior_type{[&, node](const std::string&) { ++uploads[node]; }};
+    }));
+  net.advance(1s);
+  const auto to = service<upload_actor>{"pool"}.sticky(on("a"), "user-1");
+  for (int i = 0; i < 100; ++i) compat::anon_send(to, std::string(500'000, 'x'));
+  net.advance(5s);
+  CHECK(uploads["b"] > 0);
+  CHECK(uploads["b"] < 100); // The others were refused, and logged.
+  CHECK(uploads.size() == 1);
+  CHECK(notices.count("message_lost", "max_dispatch_backlog") != 0);
+}
+
+#ifdef __GLIBC__
+TEST_CASE_METHOD(fleet, "service: the caller's node keeps only so much of the unanswered jobs") {
+  using upload_actor = compat::typed_actor<caf::result<void>(std::string)>;
+  std::deque<caf::response_promise> unanswered;
+  const auto hung = net.system("a").spawn([&](caf::event_based_actor* self) {
+    own_presence{self, on("a")}.set("pool", "hung");
+    return caf::behavior{
+        [&, self](const std::string&) { return unanswered.emplace_back(self->make_response_promise()); }};
+  });
+  net.advance(1s);
+  const auto to = caf::actor_cast<caf::actor>(service<upload_actor>{"pool"}.any(on("a")));
+  const auto heap_after_uploads = [&] {
+    for (int i = 0; i < 140; ++i) {
+      compat::anon_send(to, std::string(1'000'000, 'x'));
+      net.advance(0ms);
+    }
+    return ::mallinfo2().uordblks + ::mallinfo2().hblkhd;
+  };
+  const auto at_limit = heap_after_uploads();
+  CHECK(heap_after_uploads() < at_limit + 10'000'000);
+  CHECK(unanswered.size() == 280);
+  unanswered.clear();
+}
+#endif
 
 TEST_CASE_METHOD(fleet, "service: a hung actor leaves room for the others, and keeps its IDs") {
   const auto& hung = hire("a", {"b", 0ms, mood::hung});
