@@ -1,6 +1,7 @@
 #include "gateway/basics/ban_file.hpp"
 
 #include "base/hash.hpp"
+#include "base/text.hpp"
 
 #include <boost/json/parse.hpp>
 #include <fmt/format.h>
@@ -65,7 +66,7 @@ std::string lines_of(const std::vector<ban_record>& all) {
 
 std::optional<contents> read(std::istream& file, ban_list& to, millis now) {
   std::string line;
-  if (std::getline(file, line) && line + "\n" != header) return std::nullopt;
+  if (std::getline(file, line) && trim(line) != trim(header)) return std::nullopt;
   contents result;
   while (std::getline(file, line)) {
     if (auto x = read_record(line)) {

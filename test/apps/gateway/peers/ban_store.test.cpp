@@ -138,6 +138,7 @@ TEST_CASE("ban store: any name is restored, and a file of another version is not
   const std::string key{"a\"\n\\\0\xFF", 6};
   a.logic->banning.submit("\r\xFE", key, 1h);
   a.settle();
+  a.file.bytes.insert(a.file.bytes.find('\n'), "\r"); // as an editor on Windows saves it
   gateway_with_file::restore(next, a.file.bytes);
   CHECK(next.logic->is_banned("\r\xFE", key));
   std::istringstream file{"{\"rollcall_bans\":2}\n"};
