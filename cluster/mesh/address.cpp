@@ -54,11 +54,11 @@ std::optional<std::array<std::uint8_t, 4>> parse_ipv4(std::string_view text) noe
   if (std::count(text.begin(), text.end(), '.') != 3) return {};
   std::array<std::uint8_t, 4> result{};
   for (auto& byte : result) {
-    const auto dot = text.find('.');
-    const auto number = parse_decimal<std::uint8_t>(text.substr(0, dot), 3);
+    const auto end = text.find('.');
+    const auto number = parse_decimal<std::uint8_t>(text.substr(0, end), 3);
     if (!number) return {};
     byte = *number;
-    if (dot != std::string_view::npos) text.remove_prefix(dot + 1);
+    if (end != std::string_view::npos) text.remove_prefix(end + 1);
   }
   return result;
 }

@@ -183,9 +183,9 @@ std::array<unsigned, 3> release_numbers(std::string_view text) noexcept {
   std::array<unsigned, 3> numbers{};
   for (auto& number : numbers) {
     std::from_chars(text.data(), text.data() + text.size(), number);
-    const auto dot = text.find('.');
-    if (dot == std::string_view::npos) break;
-    text.remove_prefix(dot + 1);
+    const auto end = text.find('.');
+    if (end == std::string_view::npos) break;
+    text.remove_prefix(end + 1);
   }
   return numbers;
 }
