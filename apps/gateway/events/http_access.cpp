@@ -54,6 +54,7 @@ std::optional<http_reply> http_access::ban_rejection(const grant& x, std::string
 
 std::optional<http_reply> http_access::ban_rejection(const topic_check& x,
                                                      std::string_view topic) const {
+  if (x.is_for_lease && !context_.caught_up) return std::nullopt; // See `admit_route`.
   if (x.rights.subject || x.key.empty()) return ban_rejection(x.rights, topic);
   return is_backend(x.rights) ? std::nullopt : context_.ban_rejection(topic, x.key);
 }
