@@ -264,6 +264,15 @@ private:
     if (found.of_path == nullptr) return page(file, *target);
     if (!found.method_allowed) return not_allowed(found.allow);
     if (monitors) return api(*target, found);
+    if (is_exposed_by_proxy()) {
+      ++core_.count.refused_unauthorized;
+      const std::string why =
+          "a proxy has forwarded this request, but the gateway has no tokens: add --jwt-secret-file, "
+          "--jwt-key-file or --jwt-key-url, or give every client all permissions with --no-tokens";
+      core_.report_refusal("unauthorized", why);
+      return polls ? refuse_poll(403, 403, "unauthorized", why)
+                   : reply(error_reply(403, "unauthorized", why));
+    }
     if (polls) return long_poll(*target, found);
     pass_gate(*target, found);
   }
@@ -331,6 +340,11 @@ private:
 
   bool is_proxied() const {
     return request_.count("X-Forwarded-For") != 0 && core_.proxies.includes(remote_address());
+  }
+
+  bool is_exposed_by_proxy() const {
+    return core_.callers.admits_everybody() && !core_.options.no_tokens
+           && (request_.count("X-Forwarded-For") != 0 || request_.count("Forwarded") != 0);
   }
 
   std::string client_address() const {

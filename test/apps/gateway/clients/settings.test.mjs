@@ -73,6 +73,20 @@ test("only --no-tokens serves other hosts or a proxy without tokens", () => {
   assert.match(start("--no-tokens", ...tokens).stderr, /remove --no-tokens/)
 })
 
+test("a gateway without tokens serves a proxy that it was not told of only with --no-tokens", async t => {
+  for (const [args, status] of [[[], 403], [["--no-tokens"], 200]]) {
+    const a = await gateway(...args)
+    t.after(() => a.kill())
+    for (const headers of [{ "x-forwarded-for": "192.0.2.1" }, { forwarded: "for=192.0.2.1" }]) {
+      const response = await fetch(a.url + "/api/topics", { headers })
+      assert.equal(response.status, status)
+      if (status === 403) assert.match((await response.json()).message, /--no-tokens/)
+      assert.equal((await fetch(a.url + "/health", { headers })).status, 200)
+    }
+    assert.equal((await fetch(a.url + "/api/topics")).status, 200)
+  }
+})
+
 test("an embedded gateway needs tokens for a proxy, too", async () => {
   await assert.rejects(application(["--name", "a", "--trusted-proxy", "127.0.0.1"], {}), /needs tokens.*no_tokens/)
 })
