@@ -34,6 +34,21 @@ std::string_view without_mark(std::string_view x) noexcept {
   return x.starts_with(mark) ? x.substr(mark.size()) : x;
 }
 
+namespace {
+
+/// Certificates and revocation lists begin with "MI" in base64, and take more than one line of PEM.
+bool has_encoded_object(std::string_view line) {
+  constexpr auto digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_";
+  constexpr std::size_t pem_line = 64;
+  for (auto at = line.find("MI"); at != line.npos; at = line.find("MI", at + 1))
+    if (const auto run = line.substr(at, pem_line);
+        run.size() == pem_line && run.find_first_not_of(digits) == run.npos)
+      return true;
+  return false;
+}
+
+} // namespace
+
 std::optional<std::string> checked_pem(std::string_view file) {
   using namespace std::string_view_literals;
   constexpr auto base64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=";
@@ -46,7 +61,11 @@ std::optional<std::string> checked_pem(std::string_view file) {
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));
     line = trim(line, " \t\r\0"sv); // Some programs write a C string's terminator.
     if (std::ranges::any_of(line, [](unsigned char c) { return c < ' ' && c != '\t'; })) return {};
-    if (!in_block && line.starts_with('#')) continue;
+    const bool is_comment = !in_block && line.starts_with('#');
+    // A comment may be a line of a block that is commented out, but not a whole block.
+    if (is_comment && line.find("-----BEGIN") == line.npos) continue;
+    if (!in_block && has_encoded_object(line)) return {};
+    if (is_comment) continue;
     if (line.find("-----BEGIN") != line.npos || line.find("-----END") != line.npos) {
       const std::string_view marker = in_block ? "-----END " : "-----BEGIN ";
       if (!line.starts_with(marker) || line.find("-----", marker.size()) != line.size() - 5)

@@ -46,7 +46,8 @@ TEST_CASE("user_file: PEM is rejected if OpenSSL would skip data in it") {
         "\xef\xbb\xbf" + first, std::string{"-----BEGIN A----- AAAA -----END A-----"},
         std::string{R"("-----BEGIN A-----\nAAAA\n-----END A-----\n")"},
         std::string{"# old\r-----BEGIN A-----\rAAAA\r-----END A-----\r"},
-        std::string{"\x30\x82\x01\x0a"}}) {
+        std::string{"\x30\x82\x01\x0a"}, R"({"crl":")" + data.substr(0, 64) + R"("})",
+        R"(# ca\n-----BEGIN A-----\n)" + data.substr(0, 64) + R"(\n-----END A-----)"}) {
     INFO(second);
     CHECK_FALSE(checked_pem(first + second));
   }
