@@ -154,7 +154,8 @@ public:
   void fail() const { state_->give({outcome::kind::failed, {}, {}, {}}); }
   /// Sends an event to all in the topic of the request, on all gateways, as `server::broadcast`
   /// does. Any number of times, before and after the answer. A gateway that stops waits only for
-  /// the answer, so broadcast first.
+  /// the answer, so broadcast first. In `events`, it sends nothing for a client without the right
+  /// `broadcast`, and that client gets an error.
   void broadcast(std::string event, rollcall::meta payload) const {
     tell_(std::move(event), std::move(payload));
   }

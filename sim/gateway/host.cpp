@@ -638,7 +638,9 @@ void gateway_host::use_disk(task operation, result done) {
                }));
 }
 
-void gateway_host::append(std::string lines, result done) {
+void gateway_host::append(std::string lines, bool are_first, result done) {
+  if (!are_first && stage_.files[node_].bytes.empty() && stage_.options.bug != canary::early_save)
+    return post([done = std::move(done)] { done(file_is_gone); });
   if (stage_.options.bug == canary::unsaved_lifts)
     for (std::size_t at = 0; (at = lines.find(R"("until":0,)", at)) != std::string::npos;)
       lines[at] = '?';

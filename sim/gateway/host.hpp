@@ -158,7 +158,7 @@ private:
   std::size_t max_bytes() const noexcept override { return 4096; }
 
   // -- disk_port
-  void append(std::string lines, result) override;
+  void append(std::string lines, bool are_first, result) override;
   void compact(std::size_t max_bytes, millis now, result) override;
   /// Runs the operation after a while, unless it fails.
   void use_disk(task operation, result);

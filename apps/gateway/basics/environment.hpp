@@ -114,8 +114,11 @@ public:
   disk_port& operator=(const disk_port&) = delete;
   virtual ~disk_port() = default;
 
-  /// Creates the file if necessary. The lines do not continue a torn one.
-  virtual void append(std::string lines, result) = 0;
+  /// The error of `append` if the file has been removed.
+  static constexpr const char* file_is_gone = "the file is gone";
+
+  /// Creates a missing file only if these are its first lines. They do not continue a torn one.
+  virtual void append(std::string lines, bool are_first, result) = 0;
   /// Replaces the file as by `ban_file::compact`, or removes it if nothing is left.
   virtual void compact(std::size_t max_bytes, millis now, result) = 0;
 };

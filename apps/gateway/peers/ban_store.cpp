@@ -75,7 +75,8 @@ void ban_store::append() {
     notify(has_succeeded ? context_.env.now() : instant::max());
   };
   if (changes.records.empty()) return conclude(true); // They have expired.
-  context_.env.disk().append(ban_file::lines_of(changes.records), begin_operation(conclude));
+  context_.env.disk().append(ban_file::lines_of(changes.records), saved_ == 0,
+                             begin_operation(conclude));
   is_busy_ = true;
 }
 
@@ -96,6 +97,10 @@ disk_port::result ban_store::begin_operation(std::function<void(bool)> conclude)
   return [this, conclude = std::move(conclude)](const std::string& error) {
     is_busy_ = false;
     disk_timer_.cancel();
+    if (error == disk_port::file_is_gone) { // The new file needs the whole list.
+      saved_ = file_memory_ = 0;
+      return write();
+    }
     report(error);
     conclude(error.empty());
   };

@@ -59,11 +59,12 @@ void replace_ban_file(const descriptor& directory, const fs::path& path, const s
   static_cast<void>(::fsync(directory.get())); // Some file systems cannot do that.
 }
 
-void append_to_ban_file(const fs::path& path, const std::string& lines) {
+void append_to_ban_file(const fs::path& path, const std::string& lines, bool are_first) {
   const auto directory = lock_directory(path.parent_path());
   const descriptor file{::open(path.c_str(), O_RDWR | O_APPEND | O_CLOEXEC)};
   require_of_disk(file || errno == ENOENT, path);
   const auto size = file ? ::lseek(file.get(), 0, SEEK_END) : 0;
+  if (size == 0 && !are_first) throw std::runtime_error{disk_port::file_is_gone};
   if (size == 0) return replace_ban_file(directory, path, lines);
   char last = 0;
   require_of_disk(::pread(file.get(), &last, 1, size - 1) == 1, path);
@@ -107,8 +108,8 @@ ban_disk::~ban_disk() {
   worker_->is_busy ? thread_.detach() : thread_.join();
 }
 
-void ban_disk::append(std::string lines, result done) {
-  run([path = path_, lines = std::move(lines)] { append_to_ban_file(path, lines); },
+void ban_disk::append(std::string lines, bool are_first, result done) {
+  run([path = path_, lines = std::move(lines), are_first] { append_to_ban_file(path, lines, are_first); },
       std::move(done));
 }
 

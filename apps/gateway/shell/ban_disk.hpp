@@ -31,7 +31,7 @@ public:
 
   /// Returns the path of the file; empty without a directory.
   const std::filesystem::path& path() const noexcept { return path_; }
-  void append(std::string lines, result) override;
+  void append(std::string lines, bool are_first, result) override;
   void compact(std::size_t max_bytes, millis now, result) override;
 
 private:

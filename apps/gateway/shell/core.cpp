@@ -63,8 +63,13 @@ core::~core() {
 
 problem core::restore_bans() {
   const auto path = disk_.path().string();
+  const auto unreadable = [&](const std::string& why) -> problem {
+    return {errc::bad_option, "the bans in " + path + " cannot be read (" + why
+                                  + "): correct that, or remove the file to start without them"};
+  };
   std::error_code error;
   if (!std::filesystem::exists(path, error)) {
+    if (error && !options.state_directory.empty()) return unreadable(error.message());
     // The default directory may be another user's, and most gateways never ban anybody.
     if (error)
       warn("no bans can be restored from " + path + ": " + error.message()
@@ -75,8 +80,7 @@ problem core::restore_bans() {
   const auto why = file ? "it is damaged, or of a later release"
                         : std::generic_category().message(errno);
   if (file && banning.restore(file)) return {};
-  return {errc::bad_option, "the bans in " + path + " cannot be read (" + why
-                                + "): correct that, or remove the file to start without them"};
+  return unreadable(why);
 }
 
 std::chrono::milliseconds core::wall_time() const {

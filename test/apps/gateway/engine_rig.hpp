@@ -165,7 +165,8 @@ private:
     if (!disk_hangs) return post(run);
     hanging_operation = run;
   }
-  void append(std::string lines, result done) override {
+  void append(std::string lines, bool are_first, result done) override {
+    if (!are_first && file.bytes.empty()) return post([done] { done(file_is_gone); });
     appended_bytes += lines.size();
     use_disk([this, lines] { file.append(lines); }, done);
   }

@@ -3,8 +3,10 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
-import { Program, freePort, member, newStateDirectory, until } from "./harness.mjs"
+import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
+import { setTimeout as sleep } from "node:timers/promises"
+import { Program, freePort, member, newStateDirectory, token, until } from "./harness.mjs"
+import { file } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
 exitAfterTests()
@@ -63,6 +65,46 @@ test("a gateway saves the bans of its peers, and brings back none that was lifte
   a = await startA("--seed", b.ready.listen)
   assert.equal(await banned(a), "bob,eve")
   await until(async () => await banned(b) === "bob,eve", "the lift")
+})
+
+test("a file that has been removed is written again with all bans", async t => {
+  const start = await restartable(t), a = await start()
+  await ban(a, "ada")
+  rmSync(start.file())
+  assert.deepEqual(await ban(a, "bob"), {})
+  await a.kill()
+  assert.equal(await banned(await start()), "ada,bob")
+})
+
+test("a gateway does not start if it cannot look into the directory that it was given", async t => {
+  const start = await restartable(t)
+  symlinkSync(start.directory, start.directory)
+  await assert.rejects(start(), /cannot be read/)
+})
+
+test("a starting gateway renews the lease of a user whose ban was lifted while it was down", async t => {
+  const secret = "a secret of thirty-two bytes, or more", tokens = ["--jwt-secret-file", file(secret)]
+  const leases = async (at, method, path) => (await fetch(`${at.url}/api/${path}`, {
+    method, body: '{"ttl":"1h"}', headers: { authorization: `Bearer ${token({ sub: "eve" }, { secret })}` },
+  })).json()
+  const rules = [...tokens, "--allow", "read, track on room"]
+  const a = await (await restartable(t, rules))()
+  const startB = await restartable(t, ["--name", "b", "--seed", a.ready.listen, "--alone-after", "10min", ...rules])
+  const earlier = await startB()
+  await earlier.ask("ban", { key: "eve", ttl: "1h" })
+  await earlier.stop()
+  await a.ask("unban", { key: "eve" })
+  const { lease } = await leases(a, "POST", "topics/room/presences")
+  assert.ok(lease)
+  const node = await Program.start(["--name", "plain", "--seed", a.ready.listen], { command: "node" })
+  t.after(() => node.kill())
+  await until(async () => (await node.ask("count", { topic: "room" })).count === 1, "the lease")
+  await a.suspend()
+  const b = await startB("--seed", node.ready.listen) // With a link, it lets renewals pass.
+  const renewal = until(() => leases(b, "PUT", "leases/" + lease).then(x => x.error !== "unavailable" && x), "a renewal")
+  await sleep(1500)
+  a.child.kill("SIGCONT")
+  assert.equal((await renewal).error, undefined)
 })
 
 test("a ban that cannot be saved holds, and is saved once the directory works", async t => {
