@@ -393,7 +393,9 @@ int main(int argc, char** argv) {
     all.tell_all(enters);
     all.await_weight(40);
   } else {
-    all.tell_all(kinds.at(work), work == "trickle" || work == "chat" ? 10s : 0s);
+    // If all of `count_first` came at once, each follow would queue behind the last count.
+    const auto burst = work == "count_first" ? 200ms : 0ms;
+    all.tell_all(kinds.at(work), work == "trickle" || work == "chat" ? 10'000ms : burst);
     all.await_weight(size + on_peer);
   }
   if (old != nullptr) wait_until([&] { return std::cmp_equal(peer.leaves + peer.messages, size); });
