@@ -15,6 +15,10 @@ constexpr std::chrono::microseconds time_per_message{4};
 constexpr std::size_t max_held_bytes = std::size_t{16} << 20;
 /// An estimate for any output, with its function and its promise.
 constexpr std::size_t bytes_per_output = 256;
+/// A log that is divided at n places takes n log n copies of a change, and each batch a message for
+/// every follower. These two keep both costs low.
+constexpr std::size_t min_places = 1024;
+constexpr std::size_t followers_per_place = 5;
 
 } // namespace
 
@@ -53,6 +57,8 @@ follower_batch::receiver& follower_batch::hold(std::uint64_t actor, action deliv
                                                std::size_t bytes) {
   const auto now = followers_.now();
   const auto index = held_.size();
+  if (index != 0 && held_.back().made != now && followers_.is_in_crowd(actor))
+    is_full_ |= ++places_ >= std::max(min_places, followers_.receivers() / followers_per_place);
   held_.push_back({actor, std::move(deliver), now});
   const auto [to, is_first] = receivers_.try_emplace(actor, receiver{now, index});
   if (!is_first) held_[std::exchange(to->second.last, index)].next = now;
@@ -98,7 +104,7 @@ void follower_batch::end() {
   }
   followers_.close();
   receivers_ = decltype(receivers_){};
-  held_bytes_ = 0;
+  held_bytes_ = places_ = 0;
   is_direct_ = is_full_ = false;
   began_.reset();
   messages_ = 0;

@@ -119,6 +119,7 @@ private:
   std::unordered_map<std::uint64_t, receiver> receivers_;
   std::size_t held_bytes_ = 0;
   bool is_full_ = false;
+  std::uint32_t places_ = 0; ///< The number of ticks at which output divides a follower's diff.
   std::optional<std::chrono::microseconds> began_;
   std::int64_t messages_ = 0; ///< The shard has handled that many since `began_`.
 };

@@ -270,6 +270,11 @@ std::vector<follower_group*> follower_feed::groups_of(std::uint64_t actor,
   return result;
 }
 
+bool follower_feed::is_in_crowd(std::uint64_t actor) const {
+  return std::ranges::any_of(groups_of(actor, crowds_),
+                             [actor](const auto* group) { return group->has_started(actor); });
+}
+
 // -- the host of the groups -------------------------------------------------------------
 
 bool follower_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {

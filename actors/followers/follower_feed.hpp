@@ -62,7 +62,8 @@ public:
   bool has_unsent() const noexcept { return !open_.empty(); }
   bool has_newcomers() const noexcept { return !with_newcomers_.empty(); }
   bool has_crowd() const noexcept { return !crowds_.empty(); }
-  bool is_in_crowd(std::uint64_t actor) const { return !groups_of(actor, crowds_).empty(); }
+  /// Returns true if the actor has a cursor in the log of a crowd.
+  bool is_in_crowd(std::uint64_t actor) const;
   /// Returns true if the changes of a crowd must not wait for further ones.
   bool is_full() const noexcept { return is_full_; }
   /// Returns true if `serve` has something to do.

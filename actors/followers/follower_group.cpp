@@ -42,7 +42,7 @@ bool follower_group::is_newcomer(std::uint64_t actor) const {
 }
 
 bool follower_group::has_receiver(std::uint64_t actor) const {
-  return has_actor(started_, actor) || is_newcomer(actor);
+  return has_started(actor) || is_newcomer(actor);
 }
 
 void follower_group::add(subscriber& who, const crdt::presence_table& table, host& out) {

@@ -78,6 +78,7 @@ public:
   std::uint64_t id() const noexcept { return id_; }
   std::size_t receivers() const noexcept;
   bool has_receiver(std::uint64_t actor) const;
+  bool has_started(std::uint64_t actor) const { return has_actor(started_, actor); }
   /// A newcomer has had no first diff yet.
   bool is_newcomer(std::uint64_t actor) const;
   bool has_newcomers() const noexcept { return has_waiting_newcomers() || starting_; }

@@ -130,6 +130,17 @@ TEST_CASE_METHOD(followed_room, "follower_batch: it ends before its diffs use up
   CHECK(joins_by_diff() == "1 0 0 0 0 0 ");
 }
 
+TEST_CASE_METHOD(followed_room, "follower_batch: output divides a log at 1,024 places at most") {
+  const auto nothing = std::make_shared<const rollcall::diff>();
+  const bool divides = GENERATE(false, true);
+  int held = 0;
+  for (bool is_sent = false; !is_sent && held < 2000; ++held) {
+    followers.add(*subscriptions.find(1)->group, nothing);
+    batch.send_message(divides ? reader->id() : shard->id(), [&is_sent] { is_sent = true; });
+  }
+  CHECK(held == (divides ? 1025 : 2000));
+}
+
 TEST_CASE_METHOD(followed_room, "follower_batch: no first diff is older than the call of follow") {
   const bool has_waited = GENERATE(false, true);
   const auto id = rollcall::actors::next_subscription_key();
