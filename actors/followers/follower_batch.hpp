@@ -27,6 +27,9 @@ namespace rollcall::actors {
 /// first output. The queue is then sent in order, and after each element its receiver gets the
 /// changes up to its next one.
 ///
+/// A first diff stands for the changes before it. Thousands of newcomers cannot each have a copy of
+/// the room, so they may share one from a later moment of the batch, which precedes their output.
+///
 /// It reads no clock. Thread-safety: none.
 class follower_batch final : private subscriber_feed::order {
 public:

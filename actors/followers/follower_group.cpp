@@ -102,7 +102,7 @@ void follower_group::advance(std::uint64_t actor, tick until, host& out) {
 // would fall behind only because its replies divide the run.
 void follower_group::advance(subscriber& to, tick until, host& out) {
   if (to.first) {
-    if (to.first->when > until) return;
+    if (to.first->when > until && !overdue_.contains(to.who.id())) return;
     const auto first = std::exchange(to.first, nullptr);
     out.send(to, first->joins, 0);
     for (const auto& changes : first->later) out.send(to, changes, memory_of(*changes));
@@ -120,6 +120,7 @@ void follower_group::advance(subscriber& to, tick until, host& out) {
 
 void follower_group::close() {
   admitted_.clear();
+  overdue_.clear();
   if (waiting_ && waiting_->followers.empty()) waiting_ = nullptr;
   if (log_.empty()) return;
   for (auto at = log_.begin(); at != log_.end(); ++at) {
@@ -220,6 +221,7 @@ bool follower_group::has_seen_a_visit(cohort& some) const {
 }
 
 void follower_group::admit_newcomers(host& out) {
+  for (const auto actor : overdue_) admit_early(actor, out);
   if (starting_ && starting_->first.joins) start_cohort(out);
   if (!can_start()) return;
   begin_copy(out);
@@ -254,7 +256,18 @@ bool follower_group::start_cohort_early(host& out) {
   return true;
 }
 
-void follower_group::start_early(std::uint64_t actor, host& out) {
+bool follower_group::start_early(std::uint64_t actor, host& out) {
+  if (overdue_.contains(actor)
+      || (waiting_ && !share_latest(actor)
+          && !out.allowance().take_exact_copy(presences_to_copy()))) {
+    overdue_.insert(actor);
+    return false;
+  }
+  admit_early(actor, out);
+  return true;
+}
+
+void follower_group::admit_early(std::uint64_t actor, host& out) {
   if (waiting_ && !share_latest(actor) && !begin_copy_early(out)) return;
   if (starting_ && has_actor(starting_->followers, actor)) start_cohort_early(out);
 }

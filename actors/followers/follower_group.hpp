@@ -96,8 +96,9 @@ public:
   std::size_t presences_to_copy() const noexcept;
   /// Admits the followers whose turn has come. Their first diff leaves with the next `advance`.
   void admit_newcomers(host&);
-  /// Admits the actor now, if it can share a first diff, or if the host's allowance suffices.
-  void start_early(std::uint64_t actor, host&);
+  /// Lets the actor's first diff precede its next output, if the host's allowance suffices. Returns
+  /// false if that output must wait for `admit_newcomers`, because a copy now would cost too much.
+  [[nodiscard]] bool start_early(std::uint64_t actor, host&);
   void finish_copy(std::vector<presence>);
 
   void add(const shared_diff& changes, tick when) {
@@ -175,6 +176,7 @@ private:
   void begin_copy(host&);
   bool begin_copy_early(host&);
   bool start_cohort_early(host&);
+  void admit_early(std::uint64_t actor, host&);
   bool share_latest(std::uint64_t actor);
   void move_to_present(cohort&, const crdt::presence_table&);
   void keep_log_for(cohort&);
@@ -197,6 +199,9 @@ private:
   std::unique_ptr<cohort> starting_;
   std::shared_ptr<first_diff> latest_; ///< It is kept while the log has all changes since.
   unread_account first_diffs_;
+  /// Until `close`, the newcomers whose output waits for a first diff, which may show a later
+  /// moment.
+  std::set<std::uint64_t> overdue_;
 
   members started_;  ///< Those that are admitted, current, behind or ready.
   members admitted_; ///< Those among them that were admitted since the last `close`.
