@@ -1,9 +1,9 @@
 // Says which keys and nodes of a topic are busy, so that `ask_any` can skip them.
 //
 // The load is the open requests of this shard. A request that has failed counts for a while longer,
-// or until its key succeeds, so a key that fails at once does not look idle. A key or a node is busy if it has more than 1.5
-// times its share. With the share itself as the limit, all others would look busy beside a key that
-// reports its failures in quick, ordinary replies.
+// or until its key succeeds, so a key that fails at once does not look idle. A key or a node is
+// busy if it has more than 1.5 times its share. With the share itself as the limit, all others
+// would look busy beside a key that reports its failures in quick, ordinary replies.
 //
 // Pure: no CAF, no clock. Thread-safety: none.
 #pragma once
@@ -21,7 +21,7 @@ struct request_load {
   std::size_t open = 0;
   std::size_t failed = 0;
 
-  std::size_t sum() const noexcept { return open + failed; }
+  std::size_t sum(bool is_probe) const noexcept { return is_probe ? open : open + failed; }
 };
 
 /// Returns the highest load at which `keys` of `all_keys` are not busy.
@@ -34,7 +34,7 @@ class key_load {
 public:
   explicit key_load(const std::shared_ptr<request_load>& of_node) : node_(of_node) {}
 
-  std::size_t sum() const noexcept { return own_.sum(); }
+  std::size_t sum(bool is_probe) const noexcept { return own_.sum(is_probe); }
   bool is_listed() const noexcept { return !node_.expired(); }
 
   void begin() noexcept { change(&request_load::open, own_.open + 1); }
@@ -86,6 +86,10 @@ public:
         keys_.front()->expire_failure();
   }
 
+  /// Returns true if the next request ignores the failures. Otherwise a key that has failed often
+  /// and has recovered would get its next chance only when the others are overloaded.
+  bool is_probe_due() const noexcept { return (requests_ + 1) % requests_per_probe == 0; }
+
   void add(std::shared_ptr<key_load> key) {
     keys_.push_back(std::move(key));
     groups_.push_back({horizon_, 1});
@@ -94,6 +98,8 @@ public:
 private:
   /// A failure counts like a request that takes that many times as long as the average one.
   static constexpr std::uint64_t failure_factor = 16;
+  /// A key that keeps failing then gets about a fifth more requests.
+  static constexpr std::uint64_t requests_per_probe = 64;
 
   /// Consecutive failures that expire together.
   struct group {

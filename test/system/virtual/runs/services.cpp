@@ -83,9 +83,9 @@ private:
     const auto open = std::make_shared<std::deque<open_job>>();
     const auto retired = [this, self, open, &me] {
       me.has_retired = true;
-      // An ask also ends at its limit, and when its shard restarts.
+      // An ask also ends at its limit, and when its shard restarts or stops.
       for (const auto& one : *open)
-        run_.require(me.home->killed_actors != 0
+        run_.require(me.home->killed_actors != 0 || me.home->has_ended
                          || run_.net().now() >= one.what->sent_at + limit / 2,
                      "a worker has retired before it has replied");
       if (!me.hangs) self->quit();
