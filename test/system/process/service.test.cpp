@@ -20,9 +20,9 @@
 namespace {
 
 /// A program that was started with an input of the test's choice.
-class service {
+class service_process {
 public:
-  service(std::vector<std::string> args, const std::function<void()>& arrange) {
+  service_process(std::vector<std::string> args, const std::function<void()>& arrange) {
     std::array<int, 2> log{};
     REQUIRE(::pipe2(log.data(), O_CLOEXEC) == 0);
     args.insert(args.begin(), ROLLCALL_PROGRAM);
@@ -37,9 +37,9 @@ public:
     process_.end();
     FAIL("it did not start; its log:\n" << read_until(log_, {}));
   }
-  ~service() { ::close(log_); }
-  service(const service&) = delete;
-  service& operator=(const service&) = delete;
+  ~service_process() { ::close(log_); }
+  service_process(const service_process&) = delete;
+  service_process& operator=(const service_process&) = delete;
 
   void terminate() const { process_.send_signal(SIGTERM); }
   /// Waits for the reason of the end in the log.
@@ -79,10 +79,10 @@ void read_from(const char* file) {
 TEST_CASE("programs without input serve until they are told to stop", "[process]") {
   for (const auto& command : {"node", "gateway"}) {
     INFO(command);
-    service null({command, "--name", "n"}, [] { read_from("/dev/null"); });
+    service_process null({command, "--name", "n"}, [] { read_from("/dev/null"); });
     null.terminate();
     CHECK(null.ended_because("SIGTERM"));
-    service closed({command, "--name", "n"}, [] { ::close(STDIN_FILENO); });
+    service_process closed({command, "--name", "n"}, [] { ::close(STDIN_FILENO); });
     closed.terminate();
     CHECK(closed.ended_because("SIGTERM"));
   }
@@ -94,8 +94,8 @@ TEST_CASE("the end of a pipe or a file ends a program, unless it reads no input"
     std::array<int, 2> pipe{};
     REQUIRE(::pipe2(pipe.data(), O_CLOEXEC) == 0);
     const auto from_pipe = [&] { ::dup2(pipe[0], STDIN_FILENO); };
-    service reads({command, "--name", "n"}, from_pipe);
-    service ignores({command, "--name", "n", "--no-input"}, from_pipe);
+    service_process reads({command, "--name", "n"}, from_pipe);
+    service_process ignores({command, "--name", "n", "--no-input"}, from_pipe);
     ::close(pipe[0]);
     ::close(pipe[1]);
     CHECK(reads.ended_because("end of input"));
@@ -132,11 +132,11 @@ TEST_CASE("a program in the background of a terminal serves", "[process]") {
     ::_exit(done == job && WIFEXITED(status) ? WEXITSTATUS(status) : 9);
   }
   ::close(hold[0]);
-  const auto started = service::read_until(terminal, "\"ready\"");
+  const auto started = service_process::read_until(terminal, "\"ready\"");
   INFO(started);
   CHECK(started.find("\"ready\"") != std::string::npos);
   ::close(hold[1]);
-  CHECK(service::heard(terminal, "SIGTERM"));
+  CHECK(service_process::heard(terminal, "SIGTERM"));
   int status = 0;
   REQUIRE(::waitpid(shell, &status, 0) == shell);
   CHECK(WEXITSTATUS(status) == 0);

@@ -14,8 +14,12 @@ struct exported_presence {
   }
 
   /// Returns the metas that join in Phoenix.
-  std::vector<term> apply(std::vector<rollcall::join> joins, std::vector<rollcall::leave> leaves) {
-    exported.take_diff(0, {{"room", std::move(joins), std::move(leaves)}});
+  std::vector<term> apply(const std::vector<rollcall::presence>& joins,
+                          const std::vector<rollcall::presence>& leaves) {
+    rollcall::topic_diff changes{"room", {}, {}};
+    for (const auto& one : joins) changes.joins.push_back({one});
+    for (const auto& one : leaves) changes.leaves.push_back({one});
+    exported.take_diff(0, {changes});
     bridge_actions out;
     machine.flush(now += instant{1000}, out);
     std::vector<term> metas;
