@@ -1,5 +1,7 @@
 #include "test/actors/schedules/client.hpp"
 
+#include "cluster/runtime/caf_actors.hpp"
+
 namespace schedules {
 
 using namespace rollcall;

@@ -56,11 +56,11 @@ public:
       for (const auto& x : topic.leaves) {
         left[x.ref] = number_in(x.meta.view());
         all.push_back({left[x.ref], false, x.reason, x.last});
-        require(!x.last || x.key() != "device", observer + ": a key that moves stays online");
+        require(!x.last || x.key != "device", observer + ": a key that moves stays online");
       }
       for (const auto& x : topic.joins)
         all.push_back(
-            {number_in(x.meta.view()), true, {}, x.first, left[x.prev_ref().value_or(ref{})]});
+            {number_in(x.meta.view()), true, {}, x.first, left[x.prev_ref.value_or(ref{})]});
     }
     with(observer, [&](judge& one) { one.see(all); });
   }

@@ -15,6 +15,8 @@
 //     block          occupies all threads of CAF's scheduler        -> ok
 //     unblock                                                         -> ok
 //     leave          stops tracker and node
+#include "cluster/runtime/caf_system.hpp"
+
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
 
@@ -23,8 +25,6 @@
 #include <future>
 #include <iostream>
 #include <memory>
-#include "cluster/runtime/caf_actors.hpp"
-#include "cluster/runtime/caf_system.hpp"
 #include <rollcall/rollcall.hpp>
 #include <sstream>
 #include <stdexcept>

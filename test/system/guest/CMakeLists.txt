@@ -5,6 +5,7 @@ foreach(name exit late_stop network_thread thread_end threads)
   rollcall_target(guest_${name})
   rollcall_light(guest_${name})
 endforeach()
+target_include_directories(guest_threads PRIVATE ${PROJECT_SOURCE_DIR})
 
 add_test(NAME guest_network_thread COMMAND guest_network_thread)
 

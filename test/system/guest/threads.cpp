@@ -1,6 +1,7 @@
 // An application that limits CAF to two workers has few threads on a large host (large_host.cpp).
 // A node that cannot start a thread says so.
 #include "../../eventually.hpp"
+#include "cluster/runtime/caf_system.hpp"
 
 #include <array>
 #include <cstdlib>
@@ -9,7 +10,6 @@
 #include <iostream>
 #include <iterator>
 #include <pthread.h>
-#include "cluster/runtime/caf_system.hpp"
 #include <rollcall/rollcall.hpp>
 #include <unistd.h>
 

@@ -24,6 +24,7 @@ foreach(variant unprivileged no_await await_all await_others)
   add_test(NAME spawn_program_end_${variant} COMMAND spawn_program_end ${variant})
 endforeach()
 rollcall_spawn_test(system_end)
+target_include_directories(spawn_system_end PRIVATE ${PROJECT_SOURCE_DIR})
 rollcall_spawn_test(kept_signals)
 add_test(NAME spawn_kept_signals_process_1
          COMMAND sh -c [[unshare --pid --fork true || exit 77

@@ -1,4 +1,6 @@
 // What happens while an actor system ends.
+#include "cluster/runtime/caf_actors.hpp"
+
 #include <caf/actor_registry.hpp>
 
 #include <atomic>

@@ -19,14 +19,14 @@ story_node::story_node(caf::actor_system& system, const cluster_options& options
   const auto prefix = options.node_name + ":";
   const auto on_state = [=](std::uint32_t /*shard*/, const std::vector<presence>& all) {
     for (const auto& one : all)
-      tell(fmt::format("{} +{}@{} first", prefix, one.key(), one.who.replica.name));
+      tell(fmt::format("{} +{}@{} first", prefix, one.key, one.who.replica.name));
   };
   const auto on_diff = [=](std::uint32_t /*shard*/, const diff& changes) {
     for (const auto& one : changes.at(0).leaves)
-      tell(fmt::format("{} -{}@{} {}{}", prefix, one.key(), one.who.replica.name,
+      tell(fmt::format("{} -{}@{} {}{}", prefix, one.key, one.who.replica.name,
                        to_string(one.reason), one.last ? " last" : ""));
     for (const auto& one : changes.at(0).joins)
-      tell(fmt::format("{} +{}@{}{}", prefix, one.key(), one.who.replica.name,
+      tell(fmt::format("{} +{}@{}{}", prefix, one.key, one.who.replica.name,
                        one.first ? " first" : ""));
   };
   if (!lobby_.subscribe({selection::topic, "room", true}, {on_state, on_diff}))
