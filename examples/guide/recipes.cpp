@@ -92,4 +92,5 @@ int main() {
   for (const auto& [key, reply] : *all)
     fmt::print("{}: {}\n", key, reply ? *reply : rc::render(reply.error()));
   retire(w1);
+  return 0;
 }
