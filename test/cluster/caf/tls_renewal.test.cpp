@@ -83,10 +83,10 @@ TEST_CASE("a half-written pair changes nothing, is reported once, and is loaded 
   const struct {
     std::string certificate, key, problem;
   } steps[] = {
-      {"", old_key, "is empty"},
-      {certificate.substr(0, 200), old_key, "cut off"},
+      {"", old_key, "contains no certificate"},
+      {certificate.substr(0, 200), old_key, "a.pem\" is not valid PEM"},
       {certificate, old_key, "does not belong"},
-      {certificate, key.substr(0, 100), "no private key"},
+      {certificate, key.substr(0, 100), "a.key\" is not valid PEM"},
   };
   for (const auto& x : steps) {
     made.write("a.pem", x.certificate);
