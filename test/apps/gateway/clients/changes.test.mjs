@@ -245,7 +245,7 @@ test.describe("server-sent events", { concurrency: true }, () => {
   for (const way of ["directly", "with HTTP/1.0", "nginx", "haproxy"]) {
     const isProxy = way === "nginx" || way === "haproxy"
     test(`curl gets each event at once, and the end of the gateway: ${way}`, { skip: isProxy && !installed(way) }, async t => {
-      const a = await started(t, gateway("--origin", "https://example.org"))
+      const a = await started(t, gateway("--origin", "https://example.org", "--no-tokens"))
       const stream = documentedCurl(t, (isProxy ? await documentedProxy(t, way, [a]) : a).url, way === "with HTTP/1.0" ? "--http1.0" : "")
       assert.deepEqual(await stream.state("start"), [])
       await a.ask("track", { as: "x", topic: "room:1", key: "ada" })

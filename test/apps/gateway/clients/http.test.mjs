@@ -84,7 +84,7 @@ test("a long poll's POST may have more than 100 frames", async t => {
 
 for (const name of ["haproxy", "nginx"])
   test(`behind ${name}, clients are served and metrics are not`, { skip: !installed(name) && `no ${name}: script/bootstrap --extended installs it` }, async t => {
-    const all = await three(t), proxy = await documentedProxy(t, name, all)
+    const all = await three(t, "--no-tokens"), proxy = await documentedProxy(t, name, all)
     const sockets = [connect(proxy), connect(proxy, { transport: LongPoll })]
     t.after(() => sockets.forEach(x => x.disconnect()))
     const people = sockets.map((x, i) => join(x, "room", { key: "p" + i }))
@@ -108,7 +108,7 @@ test("while none of three gateways runs, HAProxy waits for whichever starts", { 
     await until(() => /backend '?rollcall'? has no server available/.test(proxy.log()), "all are down")
     const response = ask(proxy, "GET", "/api/topics/room")
     await new Promise(resolve => setTimeout(resolve, 1000))
-    const again = await gateway("--http", a.http)
+    const again = await gateway("--http", a.http, "--no-tokens")
     t.after(() => again.kill())
     assert.equal((await response).status, 200, `gateway ${first}`)
   }))

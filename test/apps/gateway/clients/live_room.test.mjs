@@ -31,10 +31,11 @@ async function startExample(t) {
   for (const file of ["backend.mjs", "index.html", "room.js"]) cpSync(`${example}/${file}`, `${folder}/${file}`)
   symlinkSync(resolve("node_modules"), folder + "/node_modules")
   writeFileSync(folder + "/secret", randomBytes(32).toString("base64") + "\n")
-  const port = await freePort()
+  const port = await freePort(), health = "127.0.0.1:" + await freePort()
   writeFileSync(folder + "/gateway.conf", readFileSync(example + "/gateway.conf", "utf8")
     .replace(":4000", ":" + await freePort()).replace(":8080", ":" + port).replace("= secret", `= ${folder}/secret`))
-  const app = { url: `http://127.0.0.1:${port}`, gateway: await Program.start(["--config", folder + "/gateway.conf"]) }
+  const app = { url: `http://127.0.0.1:${port}`, gateway: await Program.start(["--config", folder + "/gateway.conf", "--health", health]) }
+  app.gateway.metrics = health // With tokens, only the backend reads them on the other port.
   t.after(() => app.gateway.stop())
   const backend = spawn(process.execPath, ["backend.mjs"], {
     cwd: folder, env: { ...process.env, GATEWAY: app.gateway.url, PORT: port }, stdio: ["ignore", "ignore", "inherit"],

@@ -58,7 +58,7 @@ function realtimePage(where, key) {
 test(`every list becomes the truth after each of ${rounds} rounds of seed ${seed}`, async t => {
   const places = []
   for (const name of "abc") places.push({ name, listen: "127.0.0.1:" + await freePort(), http: "127.0.0.1:" + await freePort() })
-  const start = x => Program.start(["--name", x.name, "--listen", x.listen, "--http", x.http, "--drain-on-terminate", "2s",
+  const start = x => Program.start(["--name", x.name, "--listen", x.listen, "--http", x.http, "--drain-on-terminate", "2s", "--no-tokens",
     ...places.flatMap(other => other === x ? [] : ["--seed", other.listen])])
   const all = await Promise.all(places.map(start))
   t.after(() => Promise.all(all.map(x => x.kill())))
