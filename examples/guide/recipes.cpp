@@ -1,5 +1,5 @@
-// The program of docs/cpp/keys.md. It sends jobs to any worker, to a chosen one and to all, lets
-// two sessions claim a key, and takes a worker out of service.
+// The program of docs/cpp/keys.md. It sends jobs to a typed service, asks its workers without their
+// type, lets two sessions claim a key, and takes a worker out of service.
 #include <caf/all.hpp>
 #include <fmt/format.h>
 
@@ -7,13 +7,42 @@
 #include <string>
 
 namespace rc = rollcall;
+using namespace std::literals;
 
-caf::behavior worker(caf::event_based_actor* self, const rc::tracker& jobs,
-                     const std::string& name) {
+#if CAF_MAJOR_VERSION >= 1
+struct worker_trait {
+  using signatures =
+      caf::type_list<caf::result<std::string>(std::string), caf::result<void>(caf::close_atom)>;
+};
+using worker_actor = caf::typed_actor<worker_trait>;
+#else
+using worker_actor = caf::typed_actor<caf::replies_to<std::string>::with<std::string>,
+                                      caf::reacts_to<caf::close_atom>>;
+#endif
+
+inline const rc::service<worker_actor> workers{"workers"};
+
+worker_actor::behavior_type worker(worker_actor::pointer self, const rc::tracker& jobs,
+                                   const std::string& name) {
   const rc::own_presence me{self, jobs};
-  me.set("workers", name);
+  me.set(workers.topic_for(self), name);
   return {[](const std::string& job) { return job + " is done"; },
           [self, me](caf::close_atom) { me.retire([self] { self->quit(); }); }};
+}
+
+void print_failure(const caf::error& why) { fmt::print("{}\n", rc::render(why)); }
+
+void use_service(caf::event_based_actor* self, const rc::tracker& jobs) {
+  const auto print = [](const std::string& result) { fmt::print("{}\n", result); };
+#if CAF_MAJOR_VERSION >= 1
+  self->mail("resize"s).request(workers.any(jobs), 30s).then(print, print_failure);
+  self->mail("reboot"s).request(workers.by_key(jobs, "w1"), 30s).then(print, print_failure);
+  self->mail("invoice"s).request(workers.sticky(jobs, "ada"), 30s).then(print, print_failure);
+#else
+  self->request(workers.any(jobs), 30s, "resize"s).then(print, print_failure);
+  self->request(workers.by_key(jobs, "w1"), 30s, "reboot"s).then(print, print_failure);
+  self->request(workers.sticky(jobs, "ada"), 30s, "invoice"s).then(print, print_failure);
+#endif
 }
 
 void submit(caf::event_based_actor* self, const rc::tracker& jobs, const std::string& job) {
@@ -27,8 +56,6 @@ void submit(caf::event_based_actor* self, const rc::tracker& jobs, const std::st
             fmt::print("{} has failed: {}\n", job, rc::render(why));
           });
 }
-
-void print_failure(const caf::error& why) { fmt::print("{}\n", rc::render(why)); }
 
 void ask_worker(caf::event_based_actor* self, const rc::tracker& jobs) {
   const auto print = [](const rc::ask_reply& reply) {
@@ -51,10 +78,10 @@ caf::behavior claimant(caf::event_based_actor* self, const rc::tracker& hub, caf
   }};
 }
 
-void retire(const caf::actor& worker) {
-  const caf::scoped_actor self{worker->home_system()};
-  rc::send_request(self, worker, caf::close_atom_v).receive([] {}, print_failure);
-  self->wait_for(worker);
+void retire(const worker_actor& one) {
+  const caf::scoped_actor self{one->home_system()};
+  rc::send_request(self, one, caf::close_atom_v).receive([] {}, print_failure);
+  self->wait_for(one);
 }
 
 int main() {
@@ -73,6 +100,8 @@ int main() {
   const auto node = b.spawn<rc::node_impl>(rc::cluster_options{.node_name = "b", .seeds = {seed}});
   const auto jobs = rc::find_tracker(b.spawn<rc::tracker_impl>(options, node));
   if (!jobs) return 1;
+  b.spawn(use_service, *jobs);
+  b.await_all_actors_done();
   b.spawn(submit, *jobs, "job-17");
   b.await_all_actors_done();
   b.spawn(ask_worker, *jobs);
@@ -92,5 +121,5 @@ int main() {
   for (const auto& [key, reply] : *all)
     fmt::print("{}: {}\n", key, reply ? *reply : rc::render(reply.error()));
   retire(w1);
-  return 0;
+  return jobs->count(workers.topic()) == 0 ? 0 : 1;
 }

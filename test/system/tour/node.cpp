@@ -99,7 +99,7 @@ struct service_run {
   caf::actor board;
   caf::actor copy;
   front_end sensors{lobby};
-  caf::actor worker{};
+  worker_actor worker{};
   std::map<std::string, caf::actor> tabs{};
   std::vector<caf::actor> devices{};
 };
