@@ -63,7 +63,7 @@ class page {
 public:
   page(const std::string& address, const std::string& query) : to_(address) {
     to_.send("GET /socket/websocket?vsn=2.0.0&" + query + " HTTP/1.1\r\nHost: " + address
-             + "\r\nOrigin: https://example.org\r\nX-Forwarded-For: 10.1.2.3\r\n"
+             + "\r\nOrigin: https://example.org\r\n"
                "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
                "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n");
     std::string head;

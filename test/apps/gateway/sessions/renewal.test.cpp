@@ -110,7 +110,7 @@ TEST_CASE_METHOD(renewing_page, "renewal: a refusal counts, whatever its reason 
     asked.clear();
   else
     asked.back().refuse("no_answer");
-  a.settle();
+  a.advance(1s);
   CHECK(a.untracks == (is_dropped ? 0 : 1));
 }
 
