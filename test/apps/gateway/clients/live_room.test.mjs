@@ -35,13 +35,12 @@ async function startExample(t) {
   writeFileSync(folder + "/gateway.conf", readFileSync(example + "/gateway.conf", "utf8")
     .replace(":4000", ":" + await freePort()).replace(":8080", ":" + port).replace("= secret", `= ${folder}/secret`))
   const app = { url: `http://127.0.0.1:${port}`, gateway: await Program.start(["--config", folder + "/gateway.conf", "--health", health]) }
-  app.gateway.metrics = health // With tokens, only the backend reads them on the other port.
   t.after(() => app.gateway.stop())
   const backend = spawn(process.execPath, ["backend.mjs"], {
     cwd: folder, env: { ...process.env, GATEWAY: app.gateway.url, PORT: port }, stdio: ["ignore", "ignore", "inherit"],
   })
   t.after(() => backend.kill())
-  app.followed = () => until(async () => await metric(app.gateway, "rollcall_gateway_streams") === 1, "the backend follows")
+  app.followed = () => until(async () => await metric({ http: health }, "rollcall_gateway_streams") === 1, "the backend follows")
   await app.followed()
   return app
 }
