@@ -80,7 +80,7 @@ struct local_pool {
   /// Returns the CPU time of a request in microseconds, with 64 in flight.
   template <class Reply, class Receiver, class Make>
   double time_requests(const Receiver& to, Make make) {
-    constexpr std::int32_t count = 50'000;
+    constexpr std::int32_t count = 20'000;
     std::int32_t sent = 0;
     std::function<void(caf::event_based_actor*)> next = [&](caf::event_based_actor* self) {
       if (sent == count) return;
