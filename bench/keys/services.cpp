@@ -97,7 +97,7 @@ struct local_pool {
   double retire_all() {
     return cpu_seconds_of([this] {
       for (const auto& one : workers) compat::anon_send(one, caf::close_atom_v);
-      system.await_all_actors_done();
+      caf::scoped_actor(system)->wait_for(workers);
     });
   }
 
