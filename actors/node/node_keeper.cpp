@@ -191,8 +191,8 @@ void node_keeper::tell_observers(const cluster_event& event) {
 void node_keeper::find_reader(const find_reader_msg& query, const reply_to<reader_reply>& reply) {
   const auto found = [query, reply](const reader_actor& handle) {
     if (handle) return reply(reader_reply{handle});
-    reply(make_error(errc::no_such_tracker, "node \"" + query.node + "\" has no tracker \""
-                                                + query.tracker + "\""));
+    reply(make_error(errc::no_such_tracker,
+                     "node \"" + query.node + "\" has no tracker \"" + query.tracker + "\""));
   };
   if (query.node == node_->name) {
     const auto shards = registry::find(self_.home_system(), query.tracker);

@@ -190,8 +190,7 @@ TEST_CASE_METHOD(two_hubs, "a session that claims late loses to a newer one", "[
   const auto now = caf::make_timestamp();
   const auto claim = [&](const char* name, caf::timestamp since) {
     const rollcall::claim_since_msg request{a.spawn(name).address(), "t", "k", since};
-    return ask<rollcall::track_reply>(a.system.get(), a.hub.as_actor(),
-                                      request);
+    return ask<rollcall::track_reply>(a.system.get(), a.hub.as_actor(), request);
   };
   const auto winner = home.add("new", "k");
   CHECK(claim("old", now - 1min)->ref == rollcall::ref{});

@@ -173,8 +173,8 @@ std::optional<http_reply> check_route(const route& x, const api_request& r) {
 void admit_route(core& c, const route& x, const api_request& r,
                  const std::function<void(const api_request&)>& serve, const respond& reject) {
   const auto* topic_in_path = path_parameter(x, r, "{topic}");
-  // Renewals do not wait for the bans, so a starting gateway may still lack a lift. The gateway that
-  // has the lease ends it at a ban in any case.
+  // Renewals do not wait for the bans, so a starting gateway may still lack a lift. The gateway
+  // that has the lease ends it at a ban in any case.
   const bool may_lack_lift = x.action == access_to::use_lease && !c.caught_up;
   if (const auto why = c.access.ban_rejection(
           r.rights, topic_in_path != nullptr ? *topic_in_path : std::string_view{});

@@ -109,7 +109,8 @@ ban_disk::~ban_disk() {
 }
 
 void ban_disk::append(std::string lines, bool are_first, result done) {
-  run([path = path_, lines = std::move(lines), are_first] { append_to_ban_file(path, lines, are_first); },
+  run([path = path_, lines = std::move(lines),
+       are_first] { append_to_ban_file(path, lines, are_first); },
       std::move(done));
 }
 

@@ -89,8 +89,8 @@ TEST_CASE("a shard that dies is restarted with its presences") {
 TEST_CASE("a reader that dies is restarted for the next client") {
   scene at;
   const auto find = [&] {
-    const auto found = ask<reader_reply>(at.b.system, at.b.node.as_actor(),
-                                         find_reader_msg{"a", "lobby"});
+    const auto found =
+        ask<reader_reply>(at.b.system, at.b.node.as_actor(), find_reader_msg{"a", "lobby"});
     REQUIRE(found);
     return found->reader;
   };

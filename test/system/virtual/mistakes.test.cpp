@@ -57,7 +57,8 @@ TEST_CASE_METHOD(newcomer, "send_request waits as long as the timeout_ms of its 
     return {[self](std::int32_t x) {
       auto promise = self->make_response_promise();
       send_request(self, caf::actor{self}, true, 20s)
-          .await([] {}, [promise, x](const caf::error& /*timeout*/) mutable { promise.deliver(x); });
+          .await([] {},
+                 [promise, x](const caf::error& /*timeout*/) mutable { promise.deliver(x); });
       return promise;
     }};
   });

@@ -18,9 +18,7 @@ std::string summary(const expected<page_reply>& page) {
 struct library : two_nodes {
   library() : two_nodes({.name = "lobby", .pool_size = 2}) { advance(5s); }
 
-  reader_actor reader_of_a() {
-    return node("b").find_reader("a", "lobby").value();
-  }
+  reader_actor reader_of_a() { return node("b").find_reader("a", "lobby").value(); }
   caf::actor host = idle("a");
 };
 

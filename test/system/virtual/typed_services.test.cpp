@@ -337,8 +337,9 @@ TEST_CASE_METHOD(fleet, "service: the caller's node keeps only so much of the un
   std::deque<caf::response_promise> unanswered;
   const auto hung = net.system("a").spawn([&](caf::event_based_actor* self) {
     own_presence{self, on("a")}.set("pool", "hung");
-    return caf::behavior{
-        [&, self](const std::string&) { return unanswered.emplace_back(self->make_response_promise()); }};
+    return caf::behavior{[&, self](const std::string&) {
+      return unanswered.emplace_back(self->make_response_promise());
+    }};
   });
   net.advance(1s);
   const auto to = caf::actor_cast<caf::actor>(service<upload_actor>{"pool"}.any(on("a")));

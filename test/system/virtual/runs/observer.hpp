@@ -53,11 +53,8 @@ public:
             {left[one.ref], false, is_excused ? leave_reason::node_down : one.reason, one.last});
       }
       for (const auto& one : topic.joins)
-        all.push_back({number_in(one.meta.view()),
-                       true,
-                       {},
-                       one.first,
-                       left[one.prev_ref.value_or(ref{})]});
+        all.push_back(
+            {number_in(one.meta.view()), true, {}, one.first, left[one.prev_ref.value_or(ref{})]});
     }
     run_.judge(name_, [&] { judge_.see(all); });
   }
