@@ -10,6 +10,7 @@
 #pragma once
 
 #include "gateway/basics/http_reply.hpp"
+#include "rollcall/options.hpp"
 #include "rollcall/presence.hpp"
 
 #include <chrono>

@@ -10,6 +10,8 @@ TEST_CASE("CAF 0.17 has no metrics registry", "[metrics]") { CHECK(!rollcall::ca
 
 #else
 
+#  include <caf/telemetry/collector/prometheus.hpp>
+
 namespace {
 
 /// All metrics of CAF's registry, as its exporter shows them.
