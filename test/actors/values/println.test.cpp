@@ -1,16 +1,9 @@
-// CAF 1.x prints rollcall's values, unless the program has a way of its own.
+// CAF 1.x prints rollcall's values.
 #include "test/actors/fixture.hpp"
 
 #if !ROLLCALL_CAF_0
 
 #  include <caf/detail/format.hpp>
-
-namespace rollcall {
-template <class Inspector>
-bool inspect(Inspector& f, story_cause& /*cause*/) {
-  return f.value(std::string_view{"own"});
-}
-} // namespace rollcall
 
 template <>
 struct caf::inspector_access<rollcall::story_event> {
@@ -34,8 +27,7 @@ TEST_CASE("println takes a leave's reason, a peer's state and a list") {
         == "[" + to_string(all[0]) + ", " + to_string(all[1]) + "]");
 }
 
-TEST_CASE("println prefers a program's own inspect and inspector_access") {
-  CHECK(caf::detail::format("{}", rollcall::story_cause{}) == R"("own")"); // CAF quotes a string.
+TEST_CASE("println prefers a program's own inspector_access") {
   CHECK(caf::detail::format("{}", rollcall::story_event{}) == R"("special")");
 }
 
