@@ -1,7 +1,7 @@
 #include "actors/lifecycle/actor_work.hpp"
 
-#include "actors/basics/notices.hpp"
-#include "actors/values/type_registration.hpp"
+#include "actors/callbacks/notices.hpp"
+#include "actors/messages/type_registration.hpp"
 #include "cluster/runtime/own_threads.hpp"
 #include "cluster/runtime/pending_releases.hpp"
 #include "cluster/runtime/system_end.hpp"

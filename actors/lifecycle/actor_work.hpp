@@ -4,8 +4,8 @@
 // Thread-safety: none. Except for `launch`, all functions run in the actor.
 #pragma once
 
-#include "actors/basics/call.hpp"
 #include "actors/lifecycle/lifecycle.hpp"
+#include "actors/messages/call.hpp"
 
 #include <chrono>
 #include <functional>

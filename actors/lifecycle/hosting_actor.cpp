@@ -1,7 +1,7 @@
 // What the actors of trackers and nodes have in common: how they start, run and exit.
-#include "actors/basics/call.hpp"
-#include "actors/basics/notices.hpp"
+#include "actors/callbacks/notices.hpp"
 #include "actors/lifecycle/actor_work.hpp"
+#include "actors/messages/call.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/own_threads.hpp"
 #include "cluster/runtime/system_end.hpp"

@@ -1,12 +1,12 @@
 // The node as a CAF actor, and the functions that start and find nodes. `node_keeper` does the work
 // of that actor.
-#include "actors/basics/access.hpp"
-#include "actors/basics/clock.hpp"
-#include "actors/basics/notices.hpp"
+#include "actors/callbacks/notices.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/messages/clock.hpp"
+#include "actors/messages/type_registration.hpp"
+#include "actors/messages/unread_options.hpp"
 #include "actors/node/node_keeper.hpp"
-#include "actors/reports/handler_host.hpp"
-#include "actors/values/type_registration.hpp"
-#include "actors/values/unread_options.hpp"
+#include "actors/shard/handler_host.hpp"
 #include "base/option_table.hpp"
 #include "cluster/caf/openssl_use.hpp"
 #include "cluster/runtime/caf_system.hpp"

@@ -1,8 +1,8 @@
 #include "actors/node/node_keeper.hpp"
 
-#include "actors/basics/notices.hpp"
-#include "actors/directory/pool.hpp"
+#include "actors/callbacks/notices.hpp"
 #include "actors/shard/shard.hpp"
+#include "actors/state/pool.hpp"
 #include "cluster/caf/write_queue.hpp"
 #include "cluster/runtime/end_reason.hpp"
 #include "cluster/runtime/own_threads.hpp"

@@ -4,11 +4,11 @@
 // Thread-safety: none. It runs in its actor.
 #pragma once
 
-#include "actors/basics/call.hpp"
-#include "actors/directory/node_state.hpp"
 #include "actors/lifecycle/actor_work.hpp"
+#include "actors/messages/call.hpp"
 #include "actors/node/link_pacer.hpp"
 #include "actors/node/node_watch.hpp"
+#include "actors/state/node_state.hpp"
 #include "actors/subscriptions/observers.hpp"
 #include "cluster/caf/start.hpp"
 #include "rollcall/spawn.hpp"

@@ -1,8 +1,8 @@
 #include "actors/node/node_watch.hpp"
 
-#include "actors/basics/clock.hpp"
-#include "actors/basics/notices.hpp"
-#include "actors/directory/pool.hpp"
+#include "actors/callbacks/notices.hpp"
+#include "actors/messages/clock.hpp"
+#include "actors/state/pool.hpp"
 #include "cluster/wire/packet.hpp"
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
-#include "actors/directory/node_state.hpp"
+#include "actors/state/node_state.hpp"
 #include "base/log_throttle.hpp"
 #include "base/peer_contact.hpp"
 

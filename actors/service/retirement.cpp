@@ -1,9 +1,9 @@
 // The results arrive as responses, so the actor needs no handler for them.
 #include "actors/service/retirement.hpp"
 
-#include "actors/basics/access.hpp"
-#include "actors/requests/service_calls.hpp"
+#include "actors/messages/access.hpp"
 #include "actors/service/presence_plan.hpp"
+#include "actors/shard/routing/service_calls.hpp"
 #include "actors/tracker/shard_call.hpp"
 
 #include <atomic>

@@ -1,6 +1,6 @@
-#include "actors/basics/access.hpp"
-#include "actors/reports/handler_host.hpp"
+#include "actors/messages/access.hpp"
 #include "actors/service/tracker_exit.hpp"
+#include "actors/shard/handler_host.hpp"
 #include "base/platform.hpp"
 #include "cluster/runtime/simulator.hpp"
 

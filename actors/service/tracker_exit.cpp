@@ -1,7 +1,7 @@
 #include "actors/service/tracker_exit.hpp"
 
-#include "actors/basics/access.hpp"
-#include "actors/basics/notices.hpp"
+#include "actors/callbacks/notices.hpp"
+#include "actors/messages/access.hpp"
 #include "actors/tracker/supervisor.hpp"
 
 namespace rollcall::actors {

@@ -8,7 +8,7 @@
 //   has_returned  the reply may take long, so a caller at its deadline need not wait for it
 #pragma once
 
-#include "actors/directory/pool.hpp"
+#include "actors/state/pool.hpp"
 #include "cluster/runtime/library_turn.hpp"
 
 namespace rollcall::actors {

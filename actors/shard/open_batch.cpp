@@ -1,6 +1,6 @@
 #include "actors/shard/open_batch.hpp"
 
-#include "actors/basics/clock.hpp"
+#include "actors/messages/clock.hpp"
 
 namespace rollcall::actors {
 

@@ -13,8 +13,8 @@
 // Thread-safety: none.
 #pragma once
 
-#include "actors/requests/dispatcher.hpp"
 #include "actors/shard/callers.hpp"
+#include "actors/shard/routing/dispatcher.hpp"
 #include "actors/shard/track_batch.hpp"
 
 namespace rollcall::actors {

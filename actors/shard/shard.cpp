@@ -4,7 +4,7 @@
 // user's `handle_diff` gets it, and then the subscribers and the peers.
 #include "actors/shard/shard.hpp"
 
-#include "actors/basics/clock.hpp"
+#include "actors/messages/clock.hpp"
 #include "base/presence_rules.hpp"
 
 #include <algorithm>

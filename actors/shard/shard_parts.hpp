@@ -3,12 +3,12 @@
 // Thread-safety: none.
 #pragma once
 
-#include "actors/requests/dispatcher.hpp"
-#include "actors/requests/key_messenger.hpp"
-#include "actors/requests/readiness_watch.hpp"
-#include "actors/requests/resolver.hpp"
-#include "actors/requests/shard_sync.hpp"
-#include "actors/requests/topic_asker.hpp"
+#include "actors/shard/readiness_watch.hpp"
+#include "actors/shard/routing/dispatcher.hpp"
+#include "actors/shard/routing/key_messenger.hpp"
+#include "actors/shard/routing/resolver.hpp"
+#include "actors/shard/routing/topic_asker.hpp"
+#include "actors/shard/shard_sync.hpp"
 
 #include <functional>
 #include <utility>

@@ -1,7 +1,7 @@
 // What the callbacks in shard.cpp are made of: start and exit, deferred work, and the steps of the
 // state machine.
-#include "actors/basics/clock.hpp"
-#include "actors/reports/rejected_frames.hpp"
+#include "actors/messages/clock.hpp"
+#include "actors/shard/rejected_frames.hpp"
 #include "actors/shard/shard.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // The actor that receives the messages of a subscription with callbacks.
-#include "actors/basics/call.hpp"
-#include "actors/basics/notices.hpp"
+#include "actors/messages/call.hpp"
+#include "actors/callbacks/notices.hpp"
 #include "actors/subscriptions/callback_workers.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
 #include "cluster/runtime/end_reason.hpp"

@@ -3,7 +3,7 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include "actors/basics/callbacks.hpp"
+#include "actors/callbacks/callbacks.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -11,7 +11,7 @@
 
 #if !ROLLCALL_CAF_0
 
-#  include "actors/basics/call.hpp"
+#  include "actors/messages/call.hpp"
 #  include "actors/subscriptions/exit_watch.hpp"
 
 #  include <caf/flow/op/cold.hpp>

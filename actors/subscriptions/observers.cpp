@@ -1,6 +1,6 @@
 #include "actors/subscriptions/observers.hpp"
 
-#include "actors/basics/notices.hpp"
+#include "actors/callbacks/notices.hpp"
 #include "cluster/runtime/library_turn.hpp"
 #include "cluster/wire/packet.hpp"
 

@@ -3,7 +3,7 @@
 // Thread-safety: any thread. Requires that the object is owned by a shared_ptr.
 #pragma once
 
-#include "actors/basics/callback_gate.hpp"
+#include "actors/callbacks/callback_gate.hpp"
 #include "rollcall/roster.hpp"
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "rollcall/subscription.hpp"
 
-#include "actors/basics/callbacks.hpp"
+#include "actors/callbacks/callbacks.hpp"
 
 namespace rollcall {
 

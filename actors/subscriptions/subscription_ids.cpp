@@ -1,6 +1,6 @@
 #include "actors/subscriptions/subscription_ids.hpp"
 
-#include "actors/basics/notices.hpp"
+#include "actors/callbacks/notices.hpp"
 
 #include <algorithm>
 #include <limits>

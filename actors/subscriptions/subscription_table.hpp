@@ -1,7 +1,7 @@
 // The subscribers of a shard: what each wants, and how far it may fall behind.
 #pragma once
 
-#include "actors/basics/message_size.hpp"
+#include "actors/messages/message_size.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
 #include "cluster/gossip/diff_builder.hpp"
 #include "crdt/store.hpp"

@@ -1,6 +1,6 @@
 #include "actors/tracker/completeness_watch.hpp"
 
-#include "actors/directory/node_state.hpp"
+#include "actors/state/node_state.hpp"
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 // Thread-safety: any thread. No actor is kept alive.
 #pragma once
 
-#include "actors/directory/pool.hpp"
+#include "actors/state/pool.hpp"
 #include "actors/tracker/retry_pacer.hpp"
 
 #include <cstdint>

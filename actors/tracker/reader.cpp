@@ -1,7 +1,7 @@
 #include "actors/tracker/reader.hpp"
 
-#include "actors/basics/notices.hpp"
-#include "actors/basics/pages.hpp"
+#include "actors/callbacks/notices.hpp"
+#include "actors/messages/pages.hpp"
 #include "actors/node/node_keeper.hpp"
 #include "actors/subscriptions/exit_watch.hpp"
 #include "actors/tracker/router.hpp"

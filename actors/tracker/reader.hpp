@@ -7,7 +7,7 @@
 // What it sends over a link of the cluster passes through the node's `link_pacer`.
 #pragma once
 
-#include "actors/directory/pool.hpp"
+#include "actors/state/pool.hpp"
 #include "cluster/runtime/own_threads.hpp"
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 #include "actors/tracker/ready_requests.hpp"
 
-#include "actors/basics/clock.hpp"
+#include "actors/messages/clock.hpp"
 #include "actors/node/node_keeper.hpp"
 #include "actors/tracker/shard_call.hpp"
 #include "rollcall/ready.hpp"

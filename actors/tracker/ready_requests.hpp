@@ -3,9 +3,9 @@
 // Thread-safety: none. It is part of the tracker's actor.
 #pragma once
 
-#include "actors/basics/clock.hpp"
-#include "actors/directory/pool.hpp"
 #include "actors/lifecycle/actor_work.hpp"
+#include "actors/messages/clock.hpp"
+#include "actors/state/pool.hpp"
 #include "cluster/gossip/readiness.hpp"
 
 #include <map>

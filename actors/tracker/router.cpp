@@ -1,7 +1,7 @@
 #include "actors/tracker/router.hpp"
 
-#include "actors/basics/clock.hpp"
-#include "actors/basics/repeatable_request.hpp"
+#include "actors/messages/clock.hpp"
+#include "actors/messages/repeatable_request.hpp"
 #include "actors/tracker/reader.hpp"
 #include "actors/tracker/supervisor.hpp"
 

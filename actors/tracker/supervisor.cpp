@@ -1,6 +1,6 @@
 #include "actors/tracker/supervisor.hpp"
 
-#include "actors/directory/node_state.hpp"
+#include "actors/state/node_state.hpp"
 #include "actors/tracker/router.hpp"
 #include "cluster/runtime/end_reason.hpp"
 

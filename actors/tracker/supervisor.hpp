@@ -4,9 +4,9 @@
 // second; beyond, the tracker fails), and ends them. Requests do not pass through it: see router.hpp.
 #pragma once
 
-#include "actors/directory/pool.hpp"
+#include "actors/state/pool.hpp"
 #include "actors/lifecycle/actor_work.hpp"
-#include "actors/memory/shard_memory.hpp"
+#include "actors/shard/shard_memory.hpp"
 #include "actors/tracker/completeness_watch.hpp"
 #include "actors/tracker/dependents.hpp"
 #include "actors/tracker/ready_requests.hpp"

@@ -7,7 +7,7 @@
 // could not be made (a shard was restarting, a table was full) is retried every second.
 #pragma once
 
-#include "actors/basics/access.hpp"
+#include "actors/messages/access.hpp"
 #include "phoenix/remote_slice.hpp"
 #include "rollcall/tracker.hpp"
 

@@ -1,8 +1,8 @@
 // Real nodes on loopback, for tests about threads and about what shards send to their endpoint.
 #pragma once
 
-#include "actors/basics/access.hpp"
-#include "actors/directory/node_state.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/state/node_state.hpp"
 #include "cluster/wire/dispatch.hpp"
 #include "test/actors/fixture.hpp"
 

@@ -1,6 +1,6 @@
 #include "gateway/shell/arrival_check.hpp"
 
-#include "actors/basics/drained.hpp"
+#include "actors/messages/drained.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -3,7 +3,7 @@
 // Thread-safety: `missing` in any thread, the rest in one thread at a time.
 #pragma once
 
-#include "actors/basics/start_check.hpp"
+#include "actors/messages/start_check.hpp"
 #include "gateway/load/request_gate.hpp"
 #include "gateway/shell/options.hpp"
 

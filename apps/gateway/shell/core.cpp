@@ -1,7 +1,7 @@
 #include "gateway/shell/core.hpp"
 
-#include "actors/basics/access.hpp"
-#include "actors/directory/node_state.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/state/node_state.hpp"
 #include "gateway/auth/tokens.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"

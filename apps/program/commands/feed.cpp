@@ -1,7 +1,7 @@
 #include "program/commands/feed.hpp"
 
-#include "actors/basics/access.hpp"
-#include "actors/directory/pool.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/state/pool.hpp"
 #include "actors/subscriptions/combined_diff.hpp"
 #include "json/names.hpp"
 #include "json/writer.hpp"

@@ -1,5 +1,5 @@
 // The operations on the node: cluster, counters, subscriptions, the end.
-#include "actors/basics/access.hpp"
+#include "actors/messages/access.hpp"
 #include "base/text.hpp"
 #include "program/commands/answers.hpp"
 #include "program/commands/session.hpp"

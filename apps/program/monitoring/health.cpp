@@ -1,8 +1,8 @@
 #include "program/monitoring/health.hpp"
 
-#include "actors/basics/access.hpp"
-#include "actors/directory/node_state.hpp"
-#include "actors/directory/pool.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/state/node_state.hpp"
+#include "actors/state/pool.hpp"
 #include "cluster/caf/tls.hpp"
 #include "program/commands/answers.hpp"
 #include "program/monitoring/process_figures.hpp"

@@ -1,7 +1,7 @@
 // How CAF reads and writes the values in messages. Received values are checked: a meta
 // that is not canonical, or a wrong length, makes CAF refuse the message. CAF's log and
 // `deep_to_string` show what `to_string` returns. Binary inspectors get a packed encoding
-// (actors/values/pack.cpp), and human-readable ones get named fields (actors/values/readable_values.cpp).
+// (actors/messages/pack.cpp), and human-readable ones get named fields (actors/messages/readable_values.cpp).
 #pragma once
 
 #include "rollcall/detail/caf_compat.hpp"

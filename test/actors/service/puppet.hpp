@@ -2,7 +2,7 @@
 // gets.
 #pragma once
 
-#include "actors/basics/call.hpp"
+#include "actors/messages/call.hpp"
 #include "rollcall/service.hpp"
 #include "test/actors/fixture.hpp"
 

@@ -1,6 +1,6 @@
 // The presences that a restarted shard takes over from the old one, and the grouping of changes
 // into one diff for each node.
-#include "actors/memory/shard_restart.hpp"
+#include "actors/shard/shard_restart.hpp"
 
 #include "cluster/gossip/diff_builder.hpp"
 #include "crdt/store.hpp"

@@ -15,7 +15,7 @@ foreach(part IN LISTS parts)
     if(NOT ROLLCALL_BUILD_EXAMPLES)
       continue()
     endif()
-    add_executable(tour_node ../../system/tour/node.cpp) # The test finds it beside the CLI.
+    add_executable(tour_node ../../system/recipes/node.cpp) # The test finds it beside the CLI.
     target_include_directories(tour_node PRIVATE ${PROJECT_SOURCE_DIR})
     target_link_libraries(tour_node PRIVATE rollcall::rollcall)
     rollcall_target(tour_node)

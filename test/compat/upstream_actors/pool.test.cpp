@@ -1,7 +1,7 @@
 // The tests of the pool in phoenix_pubsub ("upstream"), with several pool sizes, and those tests of
 // its shard, replica and tracker that need actors.
-#include "actors/basics/call.hpp"
-#include "actors/basics/clock.hpp"
+#include "actors/messages/call.hpp"
+#include "actors/messages/clock.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

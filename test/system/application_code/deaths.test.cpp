@@ -1,7 +1,7 @@
 // Each of rollcall's actors dies in turn. actors/README.md says who notices that.
-#include "actors/basics/access.hpp"
-#include "actors/directory/node_state.hpp"
-#include "actors/directory/pool.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/state/node_state.hpp"
+#include "actors/state/pool.hpp"
 #include "test/system/application_code/scene.hpp"
 
 namespace application_code {

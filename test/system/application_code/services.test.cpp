@@ -1,6 +1,6 @@
 // What one actor or handler does with a tracker concerns nobody else.
-#include "actors/basics/access.hpp"
-#include "actors/directory/pool.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/state/pool.hpp"
 #include "rollcall/testing.hpp"
 #include "test/system/application_code/scene.hpp"
 

@@ -1,6 +1,6 @@
 // The broker of the links must not stay in memory after its exit.
-#include "actors/basics/access.hpp"
-#include "actors/directory/node_state.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/state/node_state.hpp"
 #include "rollcall/testing.hpp"
 #include "test/actors/fixture.hpp"
 

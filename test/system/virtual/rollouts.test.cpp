@@ -1,6 +1,6 @@
 // Nodes whose options differ. runs/edges.cpp checks the limits on single presences.
-#include "actors/basics/access.hpp"
-#include "actors/directory/node_state.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/state/node_state.hpp"
 #include "actors/subscriptions/observers.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/wire/frame.hpp"

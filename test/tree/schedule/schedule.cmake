@@ -24,7 +24,7 @@ set_tests_properties(
 # These run whenever script/test builds everything, which it does with any of its options.
 set_tests_properties(
   # Their programs are not in default_tests. CMakeLists.txt collects the tests of whole directories.
-  ${full_tests} application_code base base_portable beside cluster conformance faults gateway gateway_exit gateway_model
+  ${full_tests} application_code base base_portable own_connections cluster conformance faults gateway gateway_exit gateway_model
   gateway_sockets gateway_web_chat json phoenix regression simulation stored upstream upstream_actors
   docs_terminals_tutorial
   # These mostly wait for timeouts.
@@ -65,6 +65,6 @@ set_tests_properties(
   canaries exhaustive_canaries simulation_known_seeds_1 simulation_known_seeds_2 crdt phoenix
   schedules gateway_access gateway_deploy
   container on_call upgrade gateway_browser gateway_channels gateway_hostile gateway_polls gateway_slow
-  gateway_live_room gateway_lists gateway_rights gateway_soak beside upstream_actors
+  gateway_live_room gateway_lists gateway_rights gateway_soak own_connections upstream_actors
   gateway_quickstart gateway_seeds turnover
   PROPERTIES COST 100)

@@ -1,7 +1,7 @@
 #include "test/system/virtual/runs/run.hpp"
 
-#include "actors/basics/access.hpp"
-#include "actors/directory/node_state.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/state/node_state.hpp"
 #include "cluster/runtime/simulator.hpp"
 
 namespace runs {

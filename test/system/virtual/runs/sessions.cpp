@@ -1,6 +1,6 @@
 // Sessions use `own_presence`, also while their shard crashes. Followers start at any time, stall
 // now and then, and are judged.
-#include "actors/basics/call.hpp"
+#include "actors/messages/call.hpp"
 #include "rollcall/service.hpp"
 #include "test/system/virtual/runs/observer.hpp"
 

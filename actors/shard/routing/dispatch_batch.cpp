@@ -1,0 +1,70 @@
+#include "actors/shard/routing/dispatch_batch.hpp"
+
+#include "actors/messages/open_requests.hpp"
+#include "cluster/wire/dispatch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::actors {
+
+std::size_t dispatch_batch::memory_bytes() const noexcept {
+  auto bytes = messages_.size() + callers_.size() * open_requests::overhead_bytes;
+  for (const auto& [node, to] : routes_)
+    bytes += sizeof(std::string)
+             + to.messages.size() * (2 * sizeof(std::uint32_t) + sizeof(std::size_t));
+  return bytes;
+}
+
+std::vector<std::string> dispatch_batch::nodes() const {
+  std::vector<std::string> names;
+  names.reserve(routes_.size());
+  for (const auto& [node, to] : routes_) names.push_back(node);
+  return names;
+}
+
+void dispatch_batch::add(std::string_view topic, std::string_view content,
+                         const std::map<std::string, std::size_t>& actors, dispatch_reply local,
+                         reply_to<dispatch_reply> reply) {
+  cluster::append_dispatch(messages_, topic, content);
+  for (const auto& [node, count] : actors) {
+    auto& to = routes_[node];
+    to.messages.push_back(static_cast<std::uint32_t>(callers_.size()));
+    to.actors.push_back(count);
+  }
+  callers_.push_back({local, std::move(reply)});
+}
+
+dispatch_batch dispatch_batch::take() {
+  auto full = std::exchange(*this, {});
+  messages_.reserve(std::min(full.messages_.size(), max_bytes));
+  callers_.reserve(full.callers_.size());
+  return full;
+}
+
+void dispatch_batch::fill_in(cluster::send_dispatch& request) {
+  request.batch = std::move(messages_);
+  for (const auto& [node, to] : routes_) request.routes.push_back({node, to.messages});
+}
+
+std::vector<dispatch_batch::loss> dispatch_batch::complete(const cluster::dispatched& result) {
+  std::vector<loss> losses;
+  std::size_t position = 0;
+  for (const auto& [node, to] : routes_) {
+    const bool linked = position < result.sent.size() && !result.sent[position].empty();
+    auto unsent = to.messages.size();
+    for (std::size_t i = 0; linked && i < to.messages.size(); ++i) {
+      if (!result.sent[position][i]) continue;
+      auto& reached = callers_[to.messages[i]].reached;
+      ++reached.nodes;
+      reached.actors += to.actors[i];
+      --unsent;
+    }
+    if (unsent != 0) losses.push_back({node, unsent, linked});
+    ++position;
+  }
+  for (const auto& [reached, reply] : callers_) reply(reached);
+  return losses;
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,63 @@
+// Dispatched messages that go to the endpoint in one request, and the callers that wait for it.
+//
+// Pure: no actor, no clock. Thread-safety: none.
+#pragma once
+
+#include "actors/messages/call.hpp"
+#include "cluster/caf/messages.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace rollcall::actors {
+
+class dispatch_batch {
+public:
+  /// Larger batches gain nothing, and every link accepts a packet of this size.
+  static constexpr std::size_t max_bytes = 32 * 1024;
+
+  bool empty() const noexcept { return callers_.empty(); }
+  bool has_room_for(std::size_t bytes) const noexcept {
+    return messages_.size() + bytes <= max_bytes;
+  }
+  /// Returns an estimate of the memory that the batch and its callers take.
+  std::size_t memory_bytes() const noexcept;
+  std::vector<std::string> nodes() const;
+
+  /// `actors` counts the receivers on each other node, and `local` those on this node.
+  void add(std::string_view topic, std::string_view content,
+           const std::map<std::string, std::size_t>& actors, dispatch_reply local,
+           reply_to<dispatch_reply>);
+  /// Empties this batch, and makes room for as many messages as it had.
+  dispatch_batch take();
+  /// Moves the messages into the request, and adds their routes.
+  void fill_in(cluster::send_dispatch&);
+
+  struct loss {
+    std::string node;
+    std::size_t messages = 0;
+    bool linked = false;
+  };
+  /// Replies to all callers, and returns what was not sent. An empty result means that nothing was.
+  std::vector<loss> complete(const cluster::dispatched&);
+
+private:
+  struct waiting_caller {
+    dispatch_reply reached;
+    reply_to<dispatch_reply> reply;
+  };
+  struct route {
+    std::vector<std::uint32_t> messages; ///< Positions in `callers_`.
+    std::vector<std::size_t> actors;     ///< The number of receivers of each of those messages.
+  };
+
+  std::string messages_;
+  std::vector<waiting_caller> callers_;
+  std::map<std::string, route> routes_; ///< The key is the name of the node.
+};
+
+} // namespace rollcall::actors

@@ -1,0 +1,29 @@
+// Logs the rejections of changes that no caller learns of.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include "actors/callbacks/notices.hpp"
+#include "actors/state/pool.hpp"
+
+#include <string>
+
+namespace rollcall::actors {
+
+/// The text has no key and no topic, so `notify` throttles it.
+inline void log_ignored_reply(const pool& home, errc why, const char* cause_and_cure) {
+  // The last two are part of each deploy.
+  if (why == errc::none || why == errc::draining || why == errc::shutting_down) return;
+  notify({notice_level::warning, "change_rejected", why, home.node_name(), home.name(),
+          "a change was rejected (" + std::string{describe(why)}
+              + "), and nobody learns of it, because " + cause_and_cure});
+}
+
+template <class Reply>
+errc rejection_in(const expected<Reply>& reply) {
+  if (!reply) return code_of(reply.error());
+  if constexpr (std::is_same_v<Reply, track_many_reply>) return reply->code;
+  return errc::none;
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,714 @@
+// A tracker value: sends operations to the shards as the messages of
+// messages.hpp and waits for the replies, and reads the tables without a message.
+#include "actors/state/own_shard.hpp"
+#include "rollcall/tracker.hpp"
+
+#include "actors/messages/access.hpp"
+#include "actors/callbacks/callbacks.hpp"
+#include "actors/messages/clock.hpp"
+#include "actors/callbacks/notices.hpp"
+#include "actors/state/ignored_replies.hpp"
+#include "actors/state/node_state.hpp"
+#include "actors/shard/handler_host.hpp"
+#include "actors/tracker/router.hpp"
+#include "cluster/runtime/caf_system.hpp"
+#include "cluster/runtime/simulator.hpp"
+#include "rollcall/scoped.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <iterator>
+#include <tuple>
+#include <utility>
+
+namespace rollcall {
+
+using namespace actors;
+
+// -- what it is ---------------------------------------------------------------------
+
+tracker::tracker(std::shared_ptr<pool> x) : pool_(std::move(x)) {}
+
+const std::string& tracker::name() const noexcept {
+  static const std::string none;
+  return pool_ ? pool_->name() : none;
+}
+
+const std::string& tracker::node_name() const noexcept {
+  static const std::string none;
+  return pool_ ? pool_->node_name() : none;
+}
+
+std::size_t tracker::pool_size() const noexcept { return pool_ ? pool_->size() : 0; }
+
+const tracker_options& tracker::options() const noexcept {
+  static const tracker_options none;
+  return pool_ ? pool_->options() : none;
+}
+
+caf::timestamp tracker::now() const noexcept {
+  const auto* const simulation = pool_ ? cluster::simulator::of(pool_->system()) : nullptr;
+  return caf::timestamp{std::chrono::microseconds{
+      simulation != nullptr ? simulation->wall_now_us(pool_->system()) : wall_now_us()}};
+}
+
+bool tracker::running() const noexcept { return pool_ && pool_->ended() == errc::none; }
+
+bool tracker::draining() const noexcept { return pool_ && pool_->draining(); }
+
+tracker tracker::with_timeout(millis x) const {
+  auto copy = *this;
+  copy.timeout_ = x;
+  return copy;
+}
+
+std::size_t tracker::shard_of(std::string_view topic) const noexcept {
+  return pool_ ? pool_->shard_of(topic) : 0;
+}
+
+shard_actor tracker::shard(std::size_t number) const {
+  auto why = errc::none;
+  if (!pool_ || number >= pool_->size()) return {};
+  return pool_->handle(number, why);
+}
+
+shard_actor tracker::as_actor() const { return pool_ ? pool_->supervisor() : shard_actor{}; }
+
+shard_actor tracker::route(std::size_t number) const {
+  if (pool_ && pool_->only_shard()) return shard(*pool_->only_shard());
+  // A request must not overtake those that wait at the tracker's actor, nor a stop.
+  const bool others_wait = !running() || !pool_->start()->is_open() || pool_->held_by_fixture != 0
+                           || (number < pool_size() && pool_->holds_requests(number));
+  const auto direct = others_wait ? shard_actor{} : shard(number);
+  return direct ? direct : as_actor();
+}
+
+reader_actor tracker::reader() const { return pool_ ? pool_->reader() : reader_actor{}; }
+
+// -- operations ---------------------------------------------------------------------
+
+namespace {
+
+/// Returns why no call is possible now; else none.
+errc refuses_to_ask(const pool* x) noexcept {
+  if (x == nullptr) return errc::no_such_tracker;
+  if (const auto e = x->ended(); e != errc::none) return e;
+  return handler_scope::inside(&x->system()) ? errc::would_deadlock : errc::none;
+}
+
+/// In a deterministic fixture a call has its result at once, or waits for the test itself.
+std::chrono::steady_clock::time_point deadline_of(const pool& where, millis timeout) {
+  return deadline_after(where.deterministic() ? millis{0} : timeout);
+}
+
+caf::error blocked_by_fixture() {
+  return make_error(errc::would_deadlock,
+                    "in a deterministic fixture, a spawned tracker answers only when the test "
+                    "dispatches its messages");
+}
+
+template <class T>
+expected<T> wait_for(const pool& where, call_result<T>& x, millis timeout) {
+  auto result = where.explain(
+      x.wait_until(deadline_of(where, timeout), [&where] { return where.closed(); }));
+  if (where.deterministic() && !result && code_of(result.error()) == errc::timed_out)
+    return blocked_by_fixture();
+  return result;
+}
+
+/// Sends the call once the shards have started. Any shard may reject a lease with a wrong number.
+void send_after_start(pool& where, std::size_t number, shard_call&& operation) {
+  const auto send = [number](const pool& to, shard_call&& x) {
+    call_shard(to, number < to.size() ? number : to.first_running(), std::move(x));
+  };
+  if (where.start()->is_open()) return send(where, std::move(operation));
+  where.start()->hold([to = where.shared_from_this(), held = std::move(operation),
+                       send](const caf::error& failure) mutable {
+    if (failure) return held.run(failure);
+    send(*to, std::move(held));
+  });
+}
+
+/// Calls `route` once the shards have started.
+template <class Reply>
+void route_after_start(pool& where, const std::shared_ptr<call_result<Reply>>& result,
+                       std::function<void(const tracker_request&, const reply_to<Reply>&)> route) {
+  auto send = [request = tracker_request{where.shared_from_this()}, result,
+               route = std::move(route)](const caf::error& failure) {
+    if (failure) return result->fail(failure);
+    if (!result->begins()) return;
+    result->ends();
+    route(request, ticket<Reply>{result, errc::shutting_down});
+  };
+  if (where.start()->is_open()) return send({});
+  where.start()->hold(std::move(send));
+}
+
+std::size_t named_shard(const pool& where, std::string_view topic) { return where.shard_of(topic); }
+std::size_t named_shard(const pool&, const lease& x) { return x.shard; }
+
+/// Moves the message to the shards that it concerns.
+template <class Reply, class Message>
+void route_call(pool& where, Message& x, const std::shared_ptr<call_result<Reply>>& result) {
+  if constexpr (detail::names_one_shard<Message>) {
+    const auto number = named_shard(where, detail::shard_key(x));
+    send_after_start(where, number, make_shard_call(std::move(x), result));
+  } else {
+    route_after_start<Reply>(
+        where, result, [x = std::move(x)](const tracker_request& by, const reply_to<Reply>& reply) {
+          by.route<Reply>(x, reply);
+        });
+  }
+}
+
+/// Returns true if the operation will need this thread's shard, although it begins in another actor.
+template <class Message>
+bool will_need_own_shard(const pool* where, const Message& x) {
+  if constexpr (detail::one_of<Message, sync_msg, resolve_msg>) {
+    const auto own = where != nullptr ? actors::own_shard(*where) : std::nullopt;
+    if constexpr (std::is_same_v<Message, resolve_msg>)
+      return own && std::ranges::any_of(x.who, [&](const pid& who) {
+               return where->shard_of_life(who.replica) == own;
+             });
+    return own.has_value();
+  }
+  return false;
+}
+
+/// Calls `send(pool, result)`, and waits for the result.
+template <class Reply, class Send>
+expected<Reply> ask_by(const tracker& t, Send send, bool needs_own_shard = false) {
+  auto* const where = access::pool_of(t);
+  if (const auto e = refuses_to_ask(where); e != errc::none) return make_error(e);
+  const auto result = std::make_shared<call_result<Reply>>();
+  needs_own_shard |= actors::calls_own_shard([&] { send(*where, result); });
+  if (needs_own_shard && !result->has_result()) return actors::runs_later();
+  return wait_for(*where, *result, t.timeout());
+}
+
+/// For operations whose message does not name their shard.
+template <class Reply, class Message>
+expected<Reply> ask_shard(const tracker& t, std::size_t number, Message x) {
+  return ask_by<Reply>(t, [&](pool& to, const auto& result) {
+    send_after_start(to, number, make_shard_call(std::move(x), result));
+  });
+}
+
+/// Counts a call that no thread waits for, and returns the result that calls `done`. It does not
+/// depend on the type of the message, so messages with the same reply share its code.
+template <class Reply>
+expected<std::shared_ptr<call_result<Reply>>> begin_async(pool* where, reply_to<Reply>&& done,
+                                                          bool may_block) {
+  if (where == nullptr) return make_error(errc::no_such_tracker);
+  if (const auto e = where->ended(); e != errc::none) return make_error(e);
+  auto complete = where->calls().begin(may_block && !where->deterministic());
+  if (!complete) return std::move(complete.error());
+  return std::make_shared<call_result<Reply>>(
+      [weak = where->weak_from_this(), complete = std::move(*complete),
+       done = std::move(done)](expected<Reply> y) mutable {
+        if (const auto strong = weak.lock()) y = strong->explain(std::move(y));
+        complete([done = std::exchange(done, nullptr), y = std::move(y)]() mutable {
+          if (done) done(std::move(y));
+        });
+      });
+}
+
+/// A wait for a future cannot run a virtual cluster, so the future must be ready when it is returned.
+caf::error finish_future(cluster::simulator& simulation, const pool& where, call_progress& call) {
+  if (handler_scope::inside(&where.system()))
+    return make_error(errc::would_deadlock, "in a virtual cluster, a handler gets no result "
+                                            "through a future: pass a callback to async");
+  if (!simulation.is_running(where.system()))
+    return make_error(errc::would_deadlock, "in a virtual cluster, a future needs a node that "
+                                            "runs: pass a callback to async");
+  if (simulation.wait_until([&] { return call.has_result(); }, deadline_after(millis::max())))
+    return {};
+  return make_error(errc::timed_out);
+}
+
+/// Fails the call if a handler has started it and then waits for its future.
+template <class Reply>
+void watch_handler(pool& where, const std::shared_ptr<call_result<Reply>>& result) {
+  if (auto* const simulation = cluster::simulator::current()) {
+    if (const auto why = finish_future(*simulation, where, *result)) result->fail(why);
+    return;
+  }
+  if (!handler_scope::inside(&where.system()) || where.deterministic()) return;
+  where.calls().watch_handler(handler_scope::token(), [open = std::weak_ptr{result}](caf::error why) {
+    if (const auto waiting = open.lock()) waiting->set(std::move(why));
+  });
+}
+
+} // namespace
+
+template <class Reply, class Message>
+expected<Reply> tracker::ask(Message x) const {
+  return ask_by<Reply>(*this, [&x](pool& to, const auto& result) { route_call(to, x, result); },
+                       will_need_own_shard(pool_.get(), x));
+}
+
+template <class Reply, class Message>
+expected<void> tracker::submit(Message x, std::function<void(expected<Reply>)> done,
+                               bool may_block) const {
+  if constexpr (actors::row_of<Message>.is_user_change)
+    if (!done && pool_)
+      done = [weak = pool_->weak_from_this()](const expected<Reply>& reply) {
+        if (const auto home = weak.lock())
+          actors::log_ignored_reply(*home, actors::rejection_in(reply),
+                                    "async got an empty callback: pass one that checks the result");
+      };
+  auto result = begin_async<Reply>(pool_.get(), std::move(done), may_block);
+  if (!result) return std::move(result.error());
+  route_call(*pool_, x, *result);
+  if (!may_block) watch_handler(*pool_, *result);
+  return {};
+}
+
+// tracker.hpp calls `ask` and `submit` for messages of a shard: they are made here for each of them.
+namespace {
+
+template <class... Reply, class... Message>
+constexpr auto all_questions(const compat::interface<caf::result<Reply>(Message)...>&) {
+  return std::tuple{access::ask<Reply, Message>()..., access::submit<Reply, Message>()...};
+}
+[[gnu::used]] constexpr auto questions = all_questions(compat::interface_of<tracker_actor>{});
+
+} // namespace
+
+expected<std::size_t> tracker::do_track_many(const caf::actor_addr& who, std::string_view topic,
+                                             std::vector<std::string> keys,
+                                             const meta& data) const {
+  // In pieces, so that the shard handles other messages in between.
+  const auto piece = pool_ ? static_cast<std::ptrdiff_t>(pool_->options().limits.batch) : 1;
+  std::size_t done = 0;
+  for (auto from = keys.begin();;) {
+    const auto to = keys.end() - from > piece ? from + piece : keys.end();
+    auto x = ask<track_many_reply>(
+        track_many_msg{who, std::string{topic},
+                                        std::vector<std::string>(std::make_move_iterator(from),
+                                                                 std::make_move_iterator(to)),
+                                        data});
+    if (!x && code_of(x.error()) == errc::would_deadlock && to != keys.end()) {
+      from = to; // If this piece runs later, so must the others.
+      continue;
+    }
+    if (!x) return std::move(x.error());
+    done += static_cast<std::size_t>(x->count);
+    const auto why = x->code == errc::shutting_down ? std::string{describe(x->code)} : x->limit;
+    if (x->code != errc::none)
+      return make_error(x->code, "the first " + std::to_string(done)
+                                     + " keys were tracked, but the next one was refused"
+                                     + (why.empty() ? "" : ": ") + why);
+    if (to == keys.end()) return done;
+    from = to;
+  }
+}
+
+namespace {
+
+/// Gives the request the handle's timeout, and waits for `extra` longer than that.
+template <class Message>
+expected<reply_of<Message>> ask_actors(const tracker& from, Message request, millis extra,
+                                       const std::string& name) {
+  static std::atomic_flag of_real_process;
+  auto* const simulation = cluster::simulator::current();
+  auto& has_warned = simulation != nullptr ? simulation->has_warned_of_blocking() : of_real_process;
+  if (refuses_to_ask(access::pool_of(from)) == errc::none && compat::is_scheduled_actor()
+      && !has_warned.test_and_set())
+    notify({notice_level::warning, "warning", errc::would_deadlock, from.node_name(), from.name(),
+            "an actor has called the blocking " + name
+                + ", and holds a worker of CAF's scheduler that the asked actor may need: send an "
+                + name + "_msg with send_request instead"});
+  const auto timeout = std::clamp(from.timeout(), millis{0}, millis::max() - extra);
+  request.timeout_ms = static_cast<std::uint64_t>(timeout.count());
+  auto reply = ask_by<reply_of<Message>>(
+      from.with_timeout(timeout + extra),
+      [&request](pool& to, const auto& result) { route_call(to, request, result); });
+  if (reply || code_of(reply.error()) != errc::timed_out) return reply;
+  return make_error(errc::outcome_unknown, "no reply has arrived in time");
+}
+
+/// At the timeout, the shard still has something to say: the replies so far, or that nobody was
+/// asked. A shard that takes longer than this counts as overloaded.
+constexpr millis wait_for_shard = 2 * load_shedder::max_wait;
+
+} // namespace
+
+expected<ask_reply> tracker::do_ask(ask_msg request) const {
+  return ask_actors(*this, std::move(request), millis{0}, "ask");
+}
+
+expected<ask_reply> tracker::do_ask_any(ask_any_msg request) const {
+  return ask_actors(*this, std::move(request), wait_for_shard, "ask_any");
+}
+
+expected<ask_all_reply> tracker::do_ask_all(ask_all_msg request) const {
+  return ask_actors(*this, std::move(request), wait_for_shard, "ask_all");
+}
+
+// -- leases -------------------------------------------------------------------------
+
+namespace {
+
+/// Returns the time for a message, in which 0 stands for none: 0 and negative ones become 1, which
+/// is refused, too.
+std::uint64_t ms_of(millis x) { return static_cast<std::uint64_t>(std::max(x, millis{1}).count()); }
+
+} // namespace
+
+expected<lease_reply> tracker::track_lease(std::string_view topic, std::string_view key,
+                                           const meta& data, millis ttl) const {
+  return ask<lease_reply>(track_lease_msg{std::string{topic}, std::string{key}, data, ms_of(ttl)});
+}
+
+expected<renew_reply> tracker::renew(const std::vector<lease>& which,
+                                     std::optional<millis> ttl) const {
+  return ask<renew_reply>(renew_msg{which, ttl ? ms_of(*ttl) : 0});
+}
+
+expected<void> tracker::renew(const lease& which, std::optional<millis> ttl) const {
+  const auto x =
+      ask_shard<renew_reply>(*this, pool_ ? pool_->shard_of(which) : 0,
+                             renew_msg{{which}, ttl ? ms_of(*ttl) : 0});
+  if (!x) return x.error();
+  if (x->renewed == 0) return make_error(errc::no_such_lease);
+  return {};
+}
+
+expected<update_reply> tracker::update(const lease& which, const meta& data) const {
+  return ask<update_reply>(update_lease_msg{which, data});
+}
+
+expected<void> tracker::untrack(const lease& which) const {
+  return ask<void>(untrack_lease_msg{which});
+}
+
+expected<presence> tracker::find(const lease& which) const {
+  auto x = ask<presences_reply>(find_lease_msg{which});
+  if (!x) return std::move(x.error());
+  return std::move(x->presences.front());
+}
+
+// -- reads --------------------------------------------------------------------------
+
+namespace {
+
+template <class T, class F>
+T read_table(const std::shared_ptr<pool>& where, std::size_t shard, F f) {
+  if (!where) return {};
+  return where->read(shard,
+                     [&](const published_shard* x) { return x && x->table ? f(*x->table) : T{}; });
+}
+
+} // namespace
+
+presence_list tracker::list(std::string_view topic) const {
+  return read_table<presence_list>(pool_, shard_of(topic),
+                                   [&](const auto& x) { return x.list(topic); });
+}
+
+presence_list tracker::get_by_key(std::string_view topic, std::string_view key) const {
+  return read_table<presence_list>(pool_, shard_of(topic),
+                                   [&](const auto& x) { return x.get_by_key(topic, key); });
+}
+
+std::size_t tracker::count(std::string_view topic) const {
+  return read_table<std::size_t>(pool_, shard_of(topic),
+                                 [&](const auto& x) { return x.count(topic); });
+}
+
+std::size_t tracker::count_keys(std::string_view topic) const {
+  return read_table<std::size_t>(pool_, shard_of(topic),
+                                 [&](const auto& x) { return x.count_keys(topic); });
+}
+
+presence_list tracker::dirty_list(std::string_view topic) const {
+  return read_table<presence_list>(pool_, shard_of(topic),
+                                   [&](const auto& x) { return x.dirty_list(topic); });
+}
+
+std::map<std::string, std::size_t> tracker::topics() const {
+  std::map<std::string, std::size_t> result;
+  each_topic({}, [&](std::string_view topic, std::size_t n) {
+    result.emplace_hint(result.end(), topic, n);
+    return true;
+  });
+  return result;
+}
+
+void tracker::each_topic(std::string_view first,
+                         const std::function<bool(std::string_view, std::size_t)>& f) const {
+  struct names {
+    std::shared_ptr<crdt::presence_table> table;
+    presence_list all;
+    presence_list::iterator at;
+  };
+  std::vector<names> shards;
+  for (std::size_t i = 0; i < pool_size(); ++i) {
+    names x;
+    x.table = pool_->read(i, [](const published_shard* y) { return y ? y->table : nullptr; });
+    if (x.table) x.all = x.table->topic_names();
+    x.at = x.all.lower_bound(first);
+    if (x.at != x.all.end()) shards.push_back(std::move(x));
+  }
+  std::vector<names*> next; // a heap: the shard with the first name is on top
+  for (auto& x : shards) next.push_back(&x);
+  const auto later = [](const names* a, const names* b) { return (*b->at).key() < (*a->at).key(); };
+  std::make_heap(next.begin(), next.end(), later);
+  while (!next.empty()) {
+    std::pop_heap(next.begin(), next.end(), later);
+    auto& x = *next.back();
+    const auto topic = (*x.at).key();
+    if (const auto n = x.table->count(topic); n != 0 && !f(topic, n)) return;
+    if (++x.at == x.all.end())
+      next.pop_back();
+    else
+      std::push_heap(next.begin(), next.end(), later);
+  }
+}
+
+namespace {
+
+template <class F>
+std::size_t sum_of_shards(const std::shared_ptr<pool>& where, F f) {
+  std::size_t sum = 0;
+  for (std::size_t i = 0; where && i < where->size(); ++i)
+    sum += read_table<std::size_t>(where, i, f);
+  return sum;
+}
+
+} // namespace
+
+std::size_t tracker::count_topics() const {
+  return sum_of_shards(pool_, [](const auto& x) { return x.count_topics(); });
+}
+
+std::size_t tracker::count_presences() const {
+  return sum_of_shards(pool_, [](const auto& x) { return x.count(); });
+}
+
+bool tracker::is_local(const pid& who) const {
+  return pool_ && who.replica.name == node_name() && pool_->incarnations().contains(who.replica.inc);
+}
+
+// -- state --------------------------------------------------------------------------
+
+expected<std::vector<replica_state>> tracker::replicas() const {
+  auto x = ask<replicas_reply>(replicas_msg{});
+  if (!x) return std::move(x.error());
+  return std::move(x->replicas);
+}
+
+expected<tracker_stats> tracker::stats() const {
+  auto x = ask<stats_reply>(stats_msg{});
+  if (!x) return std::move(x.error());
+  return x->stats;
+}
+
+expected<std::vector<resolved_actor>> tracker::resolve(std::vector<pid> who) const {
+  auto x = ask<resolve_reply>(resolve_msg{std::move(who)});
+  if (!x) return std::move(x.error());
+  return std::move(x->actors);
+}
+
+expected<caf::strong_actor_ptr> tracker::resolve(const pid& who) const {
+  auto x = resolve(std::vector<pid>{who});
+  if (!x) return std::move(x.error());
+  auto& one = x->front();
+  if (one.code == errc::limit_reached)
+    return make_error(one.code, "the link to that node has reached max_remote_actors, or that node "
+                                "has too many open resolve calls: use ask, or raise the limit");
+  if (one.code != errc::none) return make_error(one.code);
+  return std::move(one.handle);
+}
+
+expected<std::vector<story_entry>> tracker::why(std::string_view topic,
+                                                std::string_view key) const {
+  auto x = ask<why_reply>(why_msg{std::string{topic}, std::string{key}});
+  if (!x) return std::move(x.error());
+  return std::move(x->story);
+}
+
+// -- subscriptions --------------------------------------------------------------------
+
+namespace {
+
+caf::error refuses_callbacks(const pool* x) {
+  if (const auto e = refuses_to_ask(x); e != errc::none) return make_error(e);
+  if (!x->deterministic()) return {};
+  return make_error(errc::bad_option, "callbacks need threads, which a deterministic test fixture "
+                                      "does not have: subscribe an actor, or use a handler");
+}
+
+} // namespace
+
+expected<std::uint64_t> tracker::do_subscribe(caf::strong_actor_ptr who, selector what) const {
+  if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
+  const auto id = next_subscription_key();
+  auto x = ask<subscribe_reply>(
+      subscribe_msg{std::move(who), what.what, std::move(what.text), id, what.first_and_last});
+  if (x) return id;
+  (void)async(unsubscribe_msg{id}); // after a timeout, the shards may still take it
+  return std::move(x.error());
+}
+
+expected<void> tracker::unsubscribe(std::uint64_t id) const {
+  return ask<void>(unsubscribe_msg{id});
+}
+
+expected<subscription> tracker::subscribe(selector what, subscription_callbacks callbacks) const {
+  if (auto why = refuses_callbacks(pool_.get())) return why;
+  const auto worker = pool_->workers().spawn(pool_->system(), std::move(callbacks), nullptr);
+  if (!worker.queue) return make_error(errc::limit_reached, actors::no_callback_thread);
+  auto id = do_subscribe(caf::actor_cast<caf::strong_actor_ptr>(worker.actor), std::move(what));
+  if (!id) {
+    access::make_subscription(0, worker.queue).cancel();
+    return std::move(id.error());
+  }
+  return access::make_subscription(*id, worker.queue);
+}
+
+expected<void> tracker::do_observe(const caf::strong_actor_ptr& who) const {
+  if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
+  return pool_->observe(who);
+}
+
+expected<subscription> tracker::observe(event_callback callback) const {
+  if (auto why = refuses_callbacks(pool_.get())) return why;
+  const auto worker = pool_->workers().spawn(pool_->system(), {}, std::move(callback));
+  if (!worker.queue) return make_error(errc::limit_reached, actors::no_callback_thread);
+  if (auto x = do_observe(caf::actor_cast<caf::strong_actor_ptr>(worker.actor)); !x) {
+    access::make_subscription(0, worker.queue).cancel();
+    return x.error();
+  }
+  return access::make_subscription(next_subscription_key(), worker.queue);
+}
+
+// -- the end ------------------------------------------------------------------------
+
+namespace {
+
+expected<void> end(const std::shared_ptr<pool>& where, stop_order::kind how, millis timeout) {
+  if (!where) return make_error(errc::no_such_tracker);
+  if (handler_scope::inside(&where->system())) return make_error(errc::would_deadlock);
+  const bool is_in_shard = actors::own_shard(*where).has_value();
+  // From now on new operations are refused, also those that wait in mailboxes.
+  where->end(errc::shutting_down);
+  where->reject_queued();
+  const auto until = deadline_after(timeout);
+  const auto result = std::make_shared<call_result<void>>();
+  // Unlike other calls, this one takes place even if the caller has given up.
+  where->stop({how}, ticket<void>{result, errc::shutting_down});
+  if (is_in_shard) return actors::runs_later();
+  if (where->deterministic() && where->closed() == errc::none) return blocked_by_fixture();
+  // Whatever the reply is, the tracker has ended when all shards have.
+  (void)result->wait_until(until, [&] { return where->closed(); });
+  while (where->closed() == errc::none) {
+    if (cluster::steady_time() >= until)
+      return make_error(errc::timed_out,
+                        "a handler has not returned yet, so its shard still runs: call stop again");
+    cluster::sleep_for(std::chrono::milliseconds{1});
+  }
+  where->workers().close();
+  if (!where->workers().wait_idle(until) || !where->calls().wait_for_all(until))
+    return make_error(errc::timed_out, "a callback has not returned yet: call stop again");
+  return actors::finish_destructors(where->system(), where.get(), until);
+}
+
+} // namespace
+
+expected<sync_reply> tracker::sync(millis limit) const {
+  limit = std::clamp(limit, millis{0}, max_sync_timeout);
+  return with_timeout(std::min(timeout_, millis::max() - limit) + limit)
+      .ask<sync_reply>(sync_msg{static_cast<std::uint64_t>(limit.count())});
+}
+
+expected<void> tracker::drain(millis lease) const {
+  return ask<void>(drain_msg{static_cast<std::uint64_t>(std::max(lease, millis{0}).count())});
+}
+
+expected<void> tracker::graceful_permdown() const {
+  return end(pool_, stop_order::kind::permdown, timeout_);
+}
+
+expected<void> tracker::stop() const {
+  return end(pool_, stop_order::kind::graceful, timeout_);
+}
+
+// -- values that stop what they name --------------------------------------------------
+
+namespace {
+
+/// Repeats `stop` until it succeeds: otherwise the actor system would hang without a
+/// message.
+template <class Stop>
+void insist(Stop stop, const std::string& node, const std::string& tracker) {
+  for (;;) {
+    const auto x = stop();
+    if (x || code_of(x.error()) != errc::timed_out) return;
+    if (cluster::simulator::current() != nullptr) return; // The node is paused, or has crashed.
+    actors::notify({notice_level::warning, "slow_end", errc::timed_out, node, tracker,
+                    "the shutdown is taking long, so stop is being retried: " + text_of(x.error()), true});
+  }
+}
+
+void end(const tracker& x) {
+  insist([&] { return x.stop(); }, x.node_name(), x.name());
+}
+
+} // namespace
+
+scoped_tracker::~scoped_tracker() {
+  if (value_) end(value_);
+}
+
+scoped_node::~scoped_node() {
+  if (!value_) return;
+  for (auto& x : actors::access::state_of(value_)->running_pools())
+    end(actors::access::make_tracker(std::move(x)));
+  // A tracker that has closed by itself may still wait for destructors.
+  for (const auto& x : actors::access::state_of(value_)->all_pools()) {
+    const auto wait = [&x] {
+      return actors::finish_destructors(x->system(), x.get(), deadline_after(millis{5000}));
+    };
+    insist(wait, value_.name(), x->name());
+  }
+  insist([this] { return value_.stop(); }, value_.name(), {});
+}
+
+// -- names --------------------------------------------------------------------------
+
+std::string name_for_number(std::string_view name, std::size_t number) {
+  return std::string{name} + "_shard" + std::to_string(number);
+}
+
+std::string name_for_topic(std::string_view name, std::string_view topic, std::size_t pool_size) {
+  return name_for_number(name, actors::shard_number(topic, pool_size));
+}
+
+} // namespace rollcall
+
+namespace rollcall::actors {
+
+expected<replica_infos> replicas_of(const tracker& t, std::size_t shard) {
+  return ask_shard<replica_infos>(t, shard, replica_infos_msg{});
+}
+
+expected<std::string> missing_drained(const tracker& t, std::size_t shard) {
+  return ask_shard<std::string>(t, shard, await_drained_msg{});
+}
+
+expected<std::size_t> count_leaving(const tracker& t, std::size_t shard) {
+  return ask_shard<std::size_t>(t, shard, count_leaving_msg{});
+}
+
+expected<lease_changes_reply> change_leases(const tracker& t, std::size_t shard, lease_changes x) {
+  return ask_shard<lease_changes_reply>(t, shard, std::move(x));
+}
+
+expected<void> flip_a_bit(const tracker& t, std::string_view topic, std::string_view key) {
+  return ask_shard<void>(t, t.shard_of(topic), damage{std::string{topic}, std::string{key}});
+}
+
+} // namespace rollcall::actors
