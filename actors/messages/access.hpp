@@ -20,7 +20,7 @@ namespace rollcall::actors {
 
 /// The internals of the values.
 struct access {
-  static tracker make_tracker(std::shared_ptr<pool> x) { return tracker{std::move(x)}; }
+  static tracker make_tracker(std::shared_ptr<tracker_state> x) { return tracker{std::move(x)}; }
   static cluster_node make_node(std::shared_ptr<node_state> x) {
     return cluster_node{std::move(x)};
   }
@@ -28,7 +28,7 @@ struct access {
     return {id, std::move(x)};
   }
   /// Null for a default-constructed tracker.
-  static pool* pool_of(const tracker& x) noexcept { return x.pool_.get(); }
+  static tracker_state* state_of(const tracker& x) noexcept { return x.home_.get(); }
   /// Sends that message to a shard, and waits for the reply.
   template <class Reply, class Message>
   static constexpr auto ask() {

@@ -146,7 +146,7 @@ expected<void> cluster_node::stop() const {
     const std::lock_guard guard{state_->mutex};
     return state_->ended ? errc::shutting_down : errc::none;
   };
-  const bool stops_own_shard = std::ranges::any_of(state_->all_pools(), [](const auto& home) {
+  const bool stops_own_shard = std::ranges::any_of(state_->all_trackers(), [](const auto& home) {
     return home->spawned() && actors::own_shard(*home);
   });
   const auto result = std::make_shared<actors::call_result<void>>();

@@ -2,7 +2,8 @@
 
 #include "actors/callbacks/notices.hpp"
 #include "actors/shard/shard.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_registry.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "cluster/caf/write_queue.hpp"
 #include "cluster/runtime/end_reason.hpp"
 #include "cluster/runtime/own_threads.hpp"
@@ -151,9 +152,9 @@ void node_keeper::publish_endpoint(caf::actor endpoint) {
   std::swap(node_->endpoint, endpoint); // The old one is destroyed without the lock.
   lock.unlock();
   auto why = errc::none;
-  for (const auto& home : node_->all_pools())
+  for (const auto& home : node_->all_trackers())
     for (std::size_t i = 0; i < home->size(); ++i)
-      run_in<shard>(home->handle(i, why), [](shard& self) { self.endpoint_changed(); });
+      run_in<shard>(home->shards().handle(i, why), [](shard& self) { self.endpoint_changed(); });
 }
 
 void node_keeper::forward_event(const cluster_event& event) {
@@ -315,7 +316,7 @@ void node_keeper::stop_children() {
 
 void node_keeper::stop_trackers(const stop_order& how, bool spawned_only,
                                 const std::shared_ptr<void>& all_down) {
-  for (const auto& shards : node_->all_pools()) {
+  for (const auto& shards : node_->all_trackers()) {
     if (shards->only_shard() || (spawned_only && !shards->spawned())) continue;
     shards->down().wait([all_down](const caf::error& /*none*/) {});
     if (shards->ended() == errc::none) // Otherwise it keeps its own exit reason.

@@ -2,7 +2,8 @@
 
 #include "actors/callbacks/notices.hpp"
 #include "actors/messages/clock.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_registry.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "cluster/wire/packet.hpp"
 
 #include <algorithm>
@@ -23,7 +24,7 @@ void node_watch::log_freezes() {
          is_first);
 }
 
-std::vector<std::shared_ptr<pool>> node_watch::local_trackers() const {
+std::vector<std::shared_ptr<tracker_state>> node_watch::local_trackers() const {
   auto all = registry::all_of(*node_.system);
   std::erase_if(all, [](const auto& one) { return one->node() || one->has_warned_of_node.test(); });
   return all;
@@ -32,7 +33,7 @@ std::vector<std::shared_ptr<pool>> node_watch::local_trackers() const {
 void node_watch::log_local_trackers(const std::vector<cluster::peer_contact>& peers) {
   // If all nodes run the same program, none has the tracker that would give the mistake away.
   const auto has_tracker = [](const auto& peer) { return !peer.trackers.empty(); };
-  had_tracker_ |= !node_.all_pools().empty() || std::ranges::any_of(peers, has_tracker);
+  had_tracker_ |= !node_.all_trackers().empty() || std::ranges::any_of(peers, has_tracker);
   for (const auto& local : local_trackers())
     for (const auto& peer : peers)
       if (peer.state == cluster::contact_state::linked

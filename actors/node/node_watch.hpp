@@ -20,7 +20,7 @@ public:
   /// A freeze that is not logged now counts in the next notice.
   void log_freezes();
   /// Returns the trackers of the actor system that have no node, and have not been logged.
-  std::vector<std::shared_ptr<pool>> local_trackers() const;
+  std::vector<std::shared_ptr<tracker_state>> local_trackers() const;
   /// A tracker may be local on purpose, so this logs only those that a peer runs, too, unless the
   /// cluster has had no tracker at all.
   void log_local_trackers(const std::vector<cluster::peer_contact>&);

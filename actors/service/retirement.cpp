@@ -27,7 +27,7 @@ public:
     const auto resume = [id, actor = cluster::held_actor::of(self_.address())] {
       actor->get()->enqueue(compat::make_element(nullptr, id, caf::message{}), nullptr);
     };
-    auto* const home = access::pool_of(tracker_);
+    auto* const home = access::state_of(tracker_);
     if (home == nullptr) return resume();
     const auto left = std::make_shared<std::atomic<std::size_t>>(home->size());
     for (std::size_t i = 0; i < home->size(); ++i) {

@@ -132,7 +132,7 @@ expected<void> wait_for_shutdown_signal(const detail::any_tracker& lobby) {
     awaited->wakeup.signal();
   });
   if (exit->has_happened) return exit->reason;
-  const auto* const home = actors::access::pool_of(lobby.value);
+  const auto* const home = actors::access::state_of(lobby.value);
   if (!may_wait_in(home != nullptr ? home->system() : lobby.actor->home_system()))
     return make_error(errc::would_deadlock,
                       "a handler or a test on virtual time cannot wait for a signal: call "

@@ -7,7 +7,7 @@
 namespace rollcall::actors {
 
 void at_tracker_exit(const detail::any_tracker& lobby, const exit_callback& notify_exit) {
-  if (auto* const home = access::pool_of(lobby.value)) return home->down().wait(notify_exit);
+  if (auto* const home = access::state_of(lobby.value)) return home->down().wait(notify_exit);
   auto* const actor = lobby.actor ? caf::actor_cast<caf::abstract_actor*>(lobby.actor) : nullptr;
   if (dynamic_cast<tracker_impl*>(actor) == nullptr)
     return notify_exit(find_tracker(lobby.actor).error());
@@ -33,7 +33,7 @@ std::shared_ptr<dependents> add_dependent(const detail::any_tracker& lobby,
   return nullptr;
 }
 
-void end_rejected(const pool& home, const caf::actor_addr& who, const caf::error& why) {
+void end_rejected(const tracker_state& home, const caf::actor_addr& who, const caf::error& why) {
   if (code_of(why) != errc::draining) // That is part of each deploy.
     notify({notice_level::warning, "warning", code_of(why), home.node_name(), home.name(),
             "an actor gets an exit message, because its own_presence or follow was rejected: "

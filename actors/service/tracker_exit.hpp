@@ -18,6 +18,6 @@ void at_tracker_exit(const detail::any_tracker&, const exit_callback&);
 std::shared_ptr<dependents> add_dependent(const detail::any_tracker&, const caf::actor_addr&);
 
 /// Logs that a call of the actor was rejected, and sends it an exit message with that reason.
-void end_rejected(const pool&, const caf::actor_addr&, const caf::error&);
+void end_rejected(const tracker_state&, const caf::actor_addr&, const caf::error&);
 
 } // namespace rollcall::actors

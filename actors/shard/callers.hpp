@@ -8,7 +8,7 @@
 //   has_returned  the reply may take long, so a caller at its deadline need not wait for it
 #pragma once
 
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "cluster/runtime/library_turn.hpp"
 
 namespace rollcall::actors {
@@ -30,7 +30,7 @@ struct thread_caller {
 template <class Reply>
 struct message_caller {
   caf::local_actor& self;
-  const std::shared_ptr<pool>& tracker;
+  const std::shared_ptr<tracker_state>& tracker;
   cluster::instant sent;
   caf::result<Reply> handler_result = caf::delegated<Reply>{};
 

@@ -2,7 +2,7 @@
 
 #include "actors/messages/access.hpp"
 #include "actors/callbacks/notices.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "cluster/runtime/user_code.hpp"
 
 #include <utility>
@@ -64,16 +64,16 @@ handler_host::failure guarded(const caf::actor_system& system, F f) {
 
 } // namespace
 
-handler_host::handler_host(std::shared_ptr<pool> x)
-    : pool_(std::move(x)), tracker_(access::make_tracker(pool_)) {}
+handler_host::handler_host(std::shared_ptr<tracker_state> x)
+    : home_(std::move(x)), tracker_(access::make_tracker(home_)) {}
 
 init_result handler_host::start(std::size_t shard, caf::actor_addr self) {
   auto result = init_result::ok();
-  const auto failed = guarded(pool_->system(), [&] {
-    if (pool_->handler()) handler_ = pool_->handler()(shard);
+  const auto failed = guarded(home_->system(), [&] {
+    if (home_->handler()) handler_ = home_->handler()(shard);
     if (!handler_) return;
-    handler_->bind({&tracker_, shard, name_for_number(pool_->name(), shard), pool_->node_name(),
-                    &pool_->system(), std::move(self)});
+    handler_->bind({&tracker_, shard, name_for_number(home_->name(), shard), home_->node_name(),
+                    &home_->system(), std::move(self)});
     result = handler_->init();
   });
   if (failed) return init_result::stop(make_error(errc::init_failed, *failed));
@@ -84,32 +84,32 @@ init_result handler_host::start(std::size_t shard, caf::actor_addr self) {
 
 handler_host::failure handler_host::ask_first_and_last() {
   if (!handler_) return std::nullopt;
-  return guarded(pool_->system(), [&] { first_and_last_ = handler_->wants_first_and_last(); });
+  return guarded(home_->system(), [&] { first_and_last_ = handler_->wants_first_and_last(); });
 }
 
 handler_host::failure handler_host::handle_diff(const diff& x) {
   const cluster::own_threads::blocking_section section;
-  return guarded(pool_->system(), [&] { handler_->handle_diff(x); });
+  return guarded(home_->system(), [&] { handler_->handle_diff(x); });
 }
 
 handler_host::failure handler_host::handle_info(const info& x) {
-  return guarded(pool_->system(), [&] { handler_->handle_info(x); });
+  return guarded(home_->system(), [&] { handler_->handle_info(x); });
 }
 
 handler_host::failure handler_host::handle_event(const tracker_event& x) {
-  return guarded(pool_->system(), [&] { handler_->handle_event(x); });
+  return guarded(home_->system(), [&] { handler_->handle_event(x); });
 }
 
 handler_host::failure handler_host::run(const std::function<void()>& f) {
-  return guarded(pool_->system(), f);
+  return guarded(home_->system(), f);
 }
 
 void handler_host::end() noexcept {
-  if (!pool_) return;
-  const handler_scope here{&pool_->system()};
+  if (!home_) return;
+  const handler_scope here{&home_->system()};
   handler_.reset();
   tracker_ = {};
-  pool_ = nullptr; // the shard may live on for a while
+  home_ = nullptr; // the shard may live on for a while
 }
 
 } // namespace actors

@@ -54,7 +54,7 @@ private:
 
 class handler_host {
 public:
-  explicit handler_host(std::shared_ptr<pool>);
+  explicit handler_host(std::shared_ptr<tracker_state>);
 
   /// Makes the handler and calls its `init`. An exception gives a stop with `init_failed`.
   init_result start(std::size_t shard, caf::actor_addr self);
@@ -74,7 +74,7 @@ public:
   void end() noexcept;
 
 private:
-  std::shared_ptr<pool> pool_;
+  std::shared_ptr<tracker_state> home_;
   tracker tracker_; // for the handler_context
   std::unique_ptr<tracker_handler> handler_;
   bool first_and_last_ = false;

@@ -34,12 +34,12 @@ bool mailbox_bypass::take(caf::mailbox_element_ptr& element, caf::abstract_actor
   const auto& content = element->content();
   if (content.match_elements<caf::exit_msg>() && content.get_as<caf::exit_msg>(0).reason) {
     // Requests behind this message would be lost with the mailbox.
-    if (const auto home = pool_.lock()) home->hold_requests(number_, receiver.address());
+    if (const auto home = home_.lock()) home->shards().hold_requests(number_, receiver.address());
     return false;
   }
   if (!content.match_elements<subscribe_msg>() && !content.match_elements<unsubscribe_msg>())
     return false;
-  const auto home = pool_.lock();
+  const auto home = home_.lock();
   if (!home || receiver.getf(caf::abstract_actor::is_terminated_flag)) return false;
   route_subscription_(home, number_, caf::actor_cast<inner_shard>(&receiver), std::move(element));
   return true;

@@ -6,8 +6,8 @@ namespace rollcall::actors {
 
 bool readiness_watch::check() {
   if (status_ != status::unknown) return status_ == status::ready;
-  if (!shard_.tracker.node() || shard_.tracker.was_complete
-      || shard_.tracker.is_ready(detail::default_alone_after))
+  if (!shard_.tracker.node() || shard_.tracker.readiness().was_complete
+      || shard_.tracker.readiness().is_ready(detail::default_alone_after))
     status_ = status::ready;
   else
     ask();

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "actors/callbacks/notices.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "cluster/wire/frame.hpp"
 #include "cluster/wire/packet.hpp"
 
@@ -25,7 +25,7 @@ inline const char* explain_fault(cluster::frame_fault fault) {
 }
 
 /// The text depends only on the peer and the fault, so `notify` throttles it.
-inline void log_rejected_frame(const pool& home, std::string_view peer,
+inline void log_rejected_frame(const tracker_state& home, std::string_view peer,
                                cluster::frame_fault fault) {
   const bool is_newer = fault == cluster::frame_fault::newer_version;
   notify({notice_level::warning, "frame_rejected",

@@ -21,7 +21,7 @@ void shard::start(const std::function<void(init_result)>& started) {
     started(std::move(init));
     return quit();
   }
-  shard_restart restart{*pool_, number_, *memory_};
+  shard_restart restart{*home_, number_, *memory_};
   start_machine();
   reporter_.ask_first_and_last();
   restart.take_over(reporter_);
@@ -69,7 +69,7 @@ expected<void> shard::handle(const untrack_msg& call) {
 
 void shard::handle(const untrack_actor_msg& call, const reply_to<void>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
-  if (const auto e = check_local(pool_->system(), call.who); e != errc::none)
+  if (const auto e = check_local(home_->system(), call.who); e != errc::none)
     return reply(make_error(e));
   late_replies_.await_untrack(call.who.id(), reply);
   run(cluster::op_untrack_all{call.who.id()});
@@ -144,9 +144,9 @@ void shard::shut_down(bool bye, caf::error reason) {
   memory_->driver.shut_down(bye);
   subscribers_.stop();
   phase_ = phase::stopping;
-  pool_->publish(number_, {});
+  home_->shards().publish(number_, {});
   // A program monitors a shard of `spawn_shard` itself. CAF 1.2 tells monitors before `on_exit`.
-  if (pool_->only_shard()) cluster::library_turn::finish_releases();
+  if (home_->only_shard()) cluster::library_turn::finish_releases();
   quit(std::move(reason));
 }
 

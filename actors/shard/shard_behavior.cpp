@@ -69,12 +69,12 @@ auto shard::handler_for() {
     constexpr auto row = row_of<Message>;
     const message_scope scope{*this, row};
     if constexpr (row.route == routing::as_a_whole) {
-      if (const auto tracker = pool_->supervisor()) return compat::delegate(this, tracker, call);
+      if (const auto tracker = home_->supervisor()) return compat::delegate(this, tracker, call);
       return make_error(errc::shutting_down);
     } else {
       const auto sent = row.is_ask ? ask_times_.take(*current_mailbox_element()) : millis{0};
       if (detail::is_incomplete(call)) return make_error(errc::cannot_travel);
-      message_caller<reply_of<Message>> caller{*this, pool_, sent};
+      message_caller<reply_of<Message>> caller{*this, home_, sent};
       handle_call(call, caller);
       return std::move(caller.handler_result);
     }
@@ -115,7 +115,7 @@ shard::behavior_type shard::make_behavior() {
   compat::set_exit_handler(this, [this](const caf::exit_msg& exit) {
     cluster::library_turn::hold_sender(current_sender());
     if (!exit.reason) return; // As any actor does, the shard survives a normal exit of a link.
-    if (!pool_->only_shard()) return quit(exit.reason); // The supervisor restarts it.
+    if (!home_->only_shard()) return quit(exit.reason); // The supervisor restarts it.
     const message_scope scope{*this, message_row{}};
     shut_down(options().permdown_on_shutdown, exit.reason);
   });

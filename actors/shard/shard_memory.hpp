@@ -5,7 +5,7 @@
 #include "actors/shard/change_recorder.hpp"
 #include "actors/shard/lease_table.hpp"
 #include "actors/shard/peer_input.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
 #include "base/instant.hpp"
 #include "cluster/gossip/shard_driver.hpp"
@@ -17,11 +17,11 @@
 namespace rollcall::actors {
 
 struct shard_memory {
-  shard_memory(const pool& home, std::uint32_t number)
+  shard_memory(const tracker_state& home, std::uint32_t number)
       : input(std::make_shared<peer_input>(home.node_name(), home.name())),
         driver(number, home.options(),
                [&home](std::uint32_t other) -> cluster::shard_progress& {
-                 return home.progress(other);
+                 return home.shards().progress(other);
                }),
         recorder(home.options().limits, home.journal()) {}
 

@@ -34,7 +34,8 @@ void add_to_batch(crdt::changes& all, const crdt::changes& more, const cluster::
 }
 
 /// Adds the error code and the text for people.
-tracker_event explain(const cluster::replica_event& event, const pool& home, std::uint32_t shard) {
+tracker_event explain(const cluster::replica_event& event, const tracker_state& home,
+                      std::uint32_t shard) {
   tracker_event result{event.what, home.name(), shard, event.whose, errc::none, {}};
   if (event.what == tracker_event_kind::name_conflict) {
     result.code = errc::name_conflict;

@@ -15,7 +15,7 @@ namespace rollcall::actors {
 
 class shard_reporter {
 public:
-  shard_reporter(const std::shared_ptr<pool>& home, std::uint32_t number,
+  shard_reporter(const std::shared_ptr<tracker_state>& home, std::uint32_t number,
                  shard_subscribers& subscribers)
       : tracker_(*home), number_(number), subscribers_(subscribers), handler_(home) {}
 
@@ -44,7 +44,7 @@ public:
 private:
   void report_failure(const handler_host::failure&);
 
-  pool& tracker_;
+  tracker_state& tracker_;
   std::uint32_t number_;
   shard_subscribers& subscribers_;
   diff_builder diffs_;

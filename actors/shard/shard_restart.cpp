@@ -20,7 +20,7 @@ takeover own_presences(const crdt::presence_table& table, const replica_id& owne
   return result;
 }
 
-shard_restart::shard_restart(const pool& home, std::uint32_t number, shard_memory& memory)
+shard_restart::shard_restart(const tracker_state& home, std::uint32_t number, shard_memory& memory)
     : tracker_(home),
       number_(number),
       memory_(memory),
@@ -28,7 +28,7 @@ shard_restart::shard_restart(const pool& home, std::uint32_t number, shard_memor
       for_followers_(memory.subscriptions, published_table().get()) {}
 
 std::shared_ptr<crdt::presence_table> shard_restart::published_table() const {
-  return tracker_.read(
+  return tracker_.shards().read(
       number_, [](const published_shard* old) { return old != nullptr ? old->table : nullptr; });
 }
 

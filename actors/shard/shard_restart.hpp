@@ -24,7 +24,7 @@ takeover own_presences(const crdt::presence_table&, const replica_id& owner);
 class shard_restart {
 public:
   /// Requires that the new actor has not changed the memory yet.
-  shard_restart(const pool&, std::uint32_t number, shard_memory&);
+  shard_restart(const tracker_state&, std::uint32_t number, shard_memory&);
 
   /// Moves the own presences to a new incarnation. Requires that the driver has started.
   void take_over(shard_reporter& reporter) {
@@ -38,7 +38,7 @@ private:
   void restore();
   void continue_machine(shard_reporter&);
 
-  const pool& tracker_;
+  const tracker_state& tracker_;
   std::uint32_t number_;
   shard_memory& memory_;
   bool has_kept_machine_;

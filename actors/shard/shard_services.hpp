@@ -3,7 +3,7 @@
 
 #include "actors/messages/open_requests.hpp"
 #include "actors/shard/shard_memory.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "actors/subscriptions/follower_batch.hpp"
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace rollcall::actors {
 
 struct shard_services {
   caf::local_actor& self;
-  pool& tracker;
+  tracker_state& tracker;
   std::uint32_t number;
   shard_memory& memory;
   open_requests& requests;

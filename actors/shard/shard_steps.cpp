@@ -24,28 +24,28 @@ tracker_stats without_gauges(const tracker_stats& stats) {
 
 } // namespace
 
-shard::shard(caf::actor_config& config, std::shared_ptr<pool> home, std::uint32_t number,
+shard::shard(caf::actor_config& config, std::shared_ptr<tracker_state> home, std::uint32_t number,
              setup given)
     : on_own_threads(config, home.get()),
-      pool_(std::move(home)),
+      home_(std::move(home)),
       number_(number),
       farewell_(std::move(given.on_exited)),
-      bypass_(pool_, number, given.memory->input, given.route_subscription),
+      bypass_(home_, number, given.memory->input, given.route_subscription),
       memory_(std::move(given.memory)),
       requests_(*this),
       timers_([this](std::optional<cluster::instant> at, timer_msg message) {
         send_to_self(at, std::move(message));
       }),
       subscribers_(
-          *this, *pool_, number, memory_->subscriptions, copies_,
+          *this, *home_, number, memory_->subscriptions, copies_,
           [this] { timers_.post(task::take_acks); },
           [this](auto at) { timers_.set_no_later_than(timer::paced_diffs, at); }),
-      reporter_(pool_, number, subscribers_) {
-  pool_->shard_begins();
+      reporter_(home_, number, subscribers_) {
+  home_->stopping().shard_begins();
 }
 
 shard::~shard() {
-  if (phase_ != phase::exited) pool_->shard_ends();
+  if (phase_ != phase::exited) home_->stopping().shard_ends();
 }
 
 // -- start and exit --------------------------------------------------------------------
@@ -58,21 +58,21 @@ void shard::start_machine() {
   next_heartbeat_ = to_steady(first_tick);
   auto& driver = memory_->driver;
   if (driver.has_machine())
-    endpoint_ = pool_->endpoint(); // Its links are up, so the restart sends frames.
+    endpoint_ = home_->endpoint(); // Its links are up, so the restart sends frames.
   else
     driver.set_machine(
-        {{pool_->node_name(), next_incarnation()}, options(), now, first_tick, wall_now_us()});
+        {{home_->node_name(), next_incarnation()}, options(), now, first_tick, wall_now_us()});
   driver.start(*this);
-  const shard_services context{*this,     *pool_,  number_,           *memory_,
+  const shard_services context{*this,     *home_,  number_,           *memory_,
                                requests_, timers_, followers_batch(), endpoint_};
   parts_.emplace(
       context, [this] { on_ready(); }, [this](const cluster::event& event) { run(event); });
   batch_.start(driver, parts_->dispatches);
   phase_ = phase::running;
   memory_->recorder.set_wall_clock(wall_now_us(), steady_now());
-  if (cluster::own_threads::of(pool_->system())->lacks_threads())
-    notify({notice_level::warning, "thread_limit", errc::limit_reached, pool_->node_name(),
-            pool_->name(),
+  if (cluster::own_threads::of(home_->system())->lacks_threads())
+    notify({notice_level::warning, "thread_limit", errc::limit_reached, home_->node_name(),
+            home_->name(),
             "a thread could not be started, so shards share fewer threads, or those of CAF's "
             "scheduler: raise the thread limit of the process"});
 }
@@ -85,10 +85,11 @@ void shard::open(const shard_restart& restart) {
   for (const auto actor : monitors.ids()) release_if_unused(actor);
   monitors.set_observer(address());
 
-  pool_->set_life(number_, machine().self());
+  home_->shards().set_life(number_, machine().self());
   attach_to_endpoint();
   memory_->publisher = machine().self();
-  pool_->publish(number_, {inner_shard{this}, machine().state().shared_table(), errc::none});
+  home_->shards().publish(number_,
+                          {inner_shard{this}, machine().state().shared_table(), errc::none});
   if (const auto until = memory_->drain_until)
     run(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})});
   subscribers_.open(table(), restart.diff_for_followers());
@@ -111,7 +112,7 @@ void shard::on_exit() {
   followers_batch()
       .before_exit(); // `restart_diff` relies on followers knowing all that was published.
   batch_.answer_updates();
-  const bool is_final = pool_->ended() != errc::none || pool_->only_shard();
+  const bool is_final = home_->ended() != errc::none || home_->only_shard();
   if (parts_) {
     memory_->driver.stop();
     parts_->keys.close();
@@ -130,7 +131,7 @@ void shard::on_exit() {
   reporter_.stop_handler();
 
   // Unless the tracker stops, a caller cannot know whether its operation has taken place.
-  const auto ended = pool_->ended();
+  const auto ended = home_->ended();
   const auto why = ended != errc::none ? ended : errc::timed_out;
   batch_.fail_tracks(why);
   copies_.fail(why);
@@ -143,10 +144,10 @@ void shard::on_exit() {
   }
 
   cluster::library_turn::hold_unread_senders(*this);
-  pool_->shard_ends();
-  // Pending timers may keep this object for a long time, and it must not keep the pool.
+  home_->stopping().shard_ends();
+  // Pending timers may keep this object for a long time, and it must not keep the tracker.
   memory_ = nullptr;
-  pool_ = nullptr;
+  home_ = nullptr;
   if (const auto notify_exit = std::exchange(farewell_, nullptr)) notify_exit(address());
 }
 
@@ -159,7 +160,7 @@ void shard::wake(std::uint32_t to, cluster::wake_up due) {
         due.at, {timer_fired{due.what == kind::flush ? timer::flush : timer::receive, *due.at}});
   if (due.what == kind::proceed) return timers_.post(task::proceed);
   auto why = errc::none;
-  if (const auto other = pool_->handle(to, why))
+  if (const auto other = home_->shards().handle(to, why))
     compat::anon_send(other, timer_msg{due.what == kind::push ? task::push : task::receive});
 }
 
@@ -242,8 +243,8 @@ void shard::begin(work_kind kind, cluster::instant now) {
   const auto verdict = shedder_.count_departure(kind, now);
   if (verdict.send_probe) send_to_self(std::nullopt, {task::probe});
   if (verdict.log_overload)
-    notify({notice_level::warning, "overloaded", errc::limit_reached, pool_->node_name(),
-            pool_->name(), load_shedder::advice});
+    notify({notice_level::warning, "overloaded", errc::limit_reached, home_->node_name(),
+            home_->name(), load_shedder::advice});
   note_lag(shedder_.wait());
 }
 
@@ -268,9 +269,9 @@ void shard::serve_followers() {
 
 void shard::note_lag(cluster::instant wait, const char* what) {
   if (wait <= load_shedder::max_wait) return;
-  if (pool_->deterministic()) return; // A test may advance the time while messages wait.
+  if (home_->deterministic()) return; // A test may advance the time while messages wait.
   if (!lag_log_.allows(steady_now())) return;
-  notify({notice_level::warning, "behind", errc::timed_out, pool_->node_name(), pool_->name(),
+  notify({notice_level::warning, "behind", errc::timed_out, home_->node_name(), home_->name(),
           std::string{what}
               + " for over a second: if this lasts, send fewer, make "
                 "the tracker's handler and subscribers faster, or give the node more CPU time"});
@@ -294,7 +295,7 @@ void shard::endpoint_changed() {
 }
 
 void shard::attach_to_endpoint() {
-  endpoint_ = pool_->endpoint();
+  endpoint_ = home_->endpoint();
   if (memory_->input->open(address(), endpoint_.address())) // A new endpoint has no links yet.
     for (const auto& peer : machine().replicas())
       if (peer.linked)
@@ -332,9 +333,9 @@ void shard::after_step(const cluster::event& event, const cluster::actions& acti
                        cluster::instant at) {
   // A handler or a reader may ask `is_local` as soon as this step is published.
   if (const auto& own = machine().self().inc; std::exchange(incarnation_, own) != own)
-    pool_->incarnations().add(number_, own);
+    home_->shards().incarnations().add(number_, own);
   if (actions.rejected != cluster::frame_fault::none)
-    log_rejected_frame(*pool_, std::get<cluster::frame_in>(event).link, actions.rejected);
+    log_rejected_frame(*home_, std::get<cluster::frame_in>(event).link, actions.rejected);
   auto& recorder = memory_->recorder;
   const auto real = to_steady(at);
   recorder.record(actions, machine().state(), recorder.note_input(event, real), real);
@@ -358,15 +359,16 @@ void shard::on_inbox_served() {
 void shard::carry_out(cluster::actions& actions) {
   if (endpoint_)
     for (auto& frame : actions.frames)
-      compat::anon_send(endpoint_, cluster::send_frame{std::move(frame.to), pool_->name(), number_,
+      compat::anon_send(endpoint_, cluster::send_frame{std::move(frame.to), home_->name(), number_,
                                                        std::move(frame.bytes)});
   if (endpoint_ && actions.report_behind)
     compat::anon_send(endpoint_,
-                      cluster::shard_behind{pool_->name(), number_, machine().peers_behind()});
+                      cluster::shard_behind{home_->name(), number_, machine().peers_behind()});
   // No output may be held while the replies to earlier updates wait.
   if (followers_batch().may_hold()) batch_.answer_updates();
   for (const auto& event : actions.events) {
-    if (event.what == tracker_event_kind::reborn) pool_->set_life(number_, machine().self());
+    if (event.what == tracker_event_kind::reborn)
+      home_->shards().set_life(number_, machine().self());
     reporter_.emit(event);
   }
   parts_->syncs.after_report(actions);

@@ -8,9 +8,9 @@
 
 namespace rollcall::actors {
 
-shard_subscribers::shard_subscribers(caf::local_actor& self, const pool& home, std::uint32_t number,
-                                     subscription_table& subscriptions, long_copies& copies,
-                                     std::function<void()> on_acks,
+shard_subscribers::shard_subscribers(caf::local_actor& self, const tracker_state& home,
+                                     std::uint32_t number, subscription_table& subscriptions,
+                                     long_copies& copies, std::function<void()> on_acks,
                                      std::function<void(millis)> serve_paced_by)
     : self_(self),
       tracker_(home),

@@ -4,7 +4,7 @@
 // Thread-safety: none, except for `collect_ack`.
 #pragma once
 
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "actors/subscriptions/follower_batch.hpp"
 
 namespace rollcall::actors {
@@ -13,8 +13,8 @@ class shard_subscribers {
 public:
   /// `on_acks` must arrange for a later call of `take_acks`, and `serve_paced_by` for one of
   /// `serve_paced`, at that steady time or earlier.
-  shard_subscribers(caf::local_actor& self, const pool&, std::uint32_t number, subscription_table&,
-                    long_copies&, std::function<void()> on_acks,
+  shard_subscribers(caf::local_actor& self, const tracker_state&, std::uint32_t number,
+                    subscription_table&, long_copies&, std::function<void()> on_acks,
                     std::function<void(millis)> serve_paced_by);
 
   /// Starts to serve this table. Existing subscribers get its state, and followers `since_restart`.
@@ -58,7 +58,7 @@ private:
   void log_slow_subscriber() const;
 
   caf::local_actor& self_;
-  const pool& tracker_;
+  const tracker_state& tracker_;
   subscription_table& table_;
   subscriber_feed feed_;
   follower_feed followers_;

@@ -4,14 +4,14 @@
 #pragma once
 
 #include "actors/callbacks/notices.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 
 #include <string>
 
 namespace rollcall::actors {
 
 /// The text has no key and no topic, so `notify` throttles it.
-inline void log_ignored_reply(const pool& home, errc why, const char* cause_and_cure) {
+inline void log_ignored_reply(const tracker_state& home, errc why, const char* cause_and_cure) {
   // The last two are part of each deploy.
   if (why == errc::none || why == errc::draining || why == errc::shutting_down) return;
   notify({notice_level::warning, "change_rejected", why, home.node_name(), home.name(),

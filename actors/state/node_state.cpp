@@ -1,7 +1,7 @@
 #include "actors/state/node_state.hpp"
 
 #include "actors/callbacks/notices.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/runtime/simulator.hpp"
 
@@ -141,17 +141,17 @@ bool actors::node_state::observers_are_done() const {
 
 // -- the state: trackers ------------------------------------------------------------
 
-std::vector<std::shared_ptr<actors::pool>> actors::node_state::all_pools() const {
-  std::vector<std::shared_ptr<actors::pool>> result;
+std::vector<std::shared_ptr<actors::tracker_state>> actors::node_state::all_trackers() const {
+  std::vector<std::shared_ptr<actors::tracker_state>> result;
   const std::lock_guard guard{mutex};
-  for (const auto& y : pools)
+  for (const auto& y : trackers)
     if (auto strong = y.lock()) result.push_back(std::move(strong));
   return result;
 }
 
-std::vector<std::shared_ptr<actors::pool>> actors::node_state::running_pools() const {
-  auto result = all_pools();
-  std::erase_if(result, [](const auto& x) { return x->closed() != errc::none; });
+std::vector<std::shared_ptr<actors::tracker_state>> actors::node_state::running_trackers() const {
+  auto result = all_trackers();
+  std::erase_if(result, [](const auto& x) { return x->stopping().closed() != errc::none; });
   return result;
 }
 

@@ -24,7 +24,7 @@
 namespace rollcall {
 
 namespace actors {
-class pool;
+class tracker_state;
 } // namespace actors
 
 struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
@@ -85,9 +85,9 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   bool observers_are_done() const;
 
   // -- trackers ------------------------------------------------------------------
-  std::vector<std::weak_ptr<actors::pool>> pools;
-  std::vector<std::shared_ptr<actors::pool>> all_pools() const;
-  std::vector<std::shared_ptr<actors::pool>> running_pools() const;
+  std::vector<std::weak_ptr<actors::tracker_state>> trackers;
+  std::vector<std::shared_ptr<actors::tracker_state>> all_trackers() const;
+  std::vector<std::shared_ptr<actors::tracker_state>> running_trackers() const;
 
   /// The pointer in the cluster_node values of users.
   std::weak_ptr<node_state> value;

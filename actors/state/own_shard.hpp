@@ -4,7 +4,7 @@
 // Thread-safety: each function concerns the calling thread.
 #pragma once
 
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "cluster/runtime/library_turn.hpp"
 
 #include <cstddef>
@@ -13,11 +13,11 @@
 namespace rollcall::actors {
 
 /// Returns the number of the tracker's shard that this thread executes, if it executes one.
-inline std::optional<std::size_t> own_shard(const pool& home) {
+inline std::optional<std::size_t> own_shard(const tracker_state& home) {
   const auto* const turn = cluster::library_turn::current();
   for (std::size_t i = 0; turn != nullptr && i < home.size(); ++i) {
     auto why = errc::none;
-    const auto shard = home.handle(i, why);
+    const auto shard = home.shards().handle(i, why);
     if (shard && caf::actor_cast<caf::abstract_actor*>(shard) == &turn->actor()) return i;
   }
   return std::nullopt;

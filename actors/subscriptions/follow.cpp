@@ -34,7 +34,7 @@ public:
   }
 
   void subscribe(const selector& topics) {
-    const auto home = dependents_->running_pool();
+    const auto home = dependents_->running_tracker();
     if (!home) return;
     home->start()->wait([me = shared_from_this(), topics](const caf::error& /*failure*/) {
       me->subscribe_now(topics);
@@ -46,7 +46,7 @@ private:
   static constexpr std::chrono::hours max_interval{24};
 
   void subscribe_now(const selector& topics) {
-    const auto home = dependents_->running_pool();
+    const auto home = dependents_->running_tracker();
     const auto actor = caf::actor_cast<caf::strong_actor_ptr>(who_);
     if (!home || !actor || !is_open()) return;
     if (interval_ && *interval_ <= millis{0})
@@ -65,12 +65,12 @@ private:
   }
 
   void handle_failure(const caf::error& why, const selector& topics) {
-    const auto home = dependents_->running_pool();
+    const auto home = dependents_->running_tracker();
     const auto tracker = home ? caf::actor_cast<caf::actor>(home->supervisor()) : nullptr;
     if (!tracker || !is_open()) return;
     bool is_restarting = code_of(why) == errc::timed_out || code_of(why) == errc::shutting_down;
     for (std::size_t i = 0; i < home->size(); ++i)
-      if (home->holds_requests(i)) is_restarting = true; // It may hold too many already.
+      if (home->shards().holds_requests(i)) is_restarting = true; // It may hold too many already.
     if (is_restarting) {
       call_msg again{[me = shared_from_this(), topics] { me->subscribe_now(topics); }};
       return cluster::send_after(presence_plan::first_pause, tracker,
@@ -81,7 +81,7 @@ private:
   }
 
   void unsubscribe() const {
-    if (const auto home = dependents_->running_pool())
+    if (const auto home = dependents_->running_tracker())
       tracker_request{home}.route<void>(unsubscribe_msg{id_},
                                         [](const expected<void>& /*done*/) {});
   }

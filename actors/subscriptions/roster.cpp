@@ -3,7 +3,7 @@
 #include "actors/messages/access.hpp"
 #include "actors/callbacks/callback_gate.hpp"
 #include "actors/callbacks/notices.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "actors/subscriptions/roster_reads.hpp"
 #include "actors/subscriptions/roster_subscribers.hpp"
 #include "actors/subscriptions/roster_table.hpp"
@@ -221,7 +221,7 @@ expected<roster> roster::start(rollcall::tracker t, std::shared_ptr<roster_handl
        .diff = [to](std::uint32_t, const diff& changes) { to->report(changes); }});
   if (!feed) return feed.error();
   x.feed = *feed;
-  const auto claims = actors::access::pool_of(x.tracker)->subscriptions().find({}, feed->id());
+  const auto claims = actors::access::state_of(x.tracker)->subscriptions().find({}, feed->id());
   const std::lock_guard guard{x.mutex};
   if (claims && !claims->empty()) x.claim = claims->front();
   return result;

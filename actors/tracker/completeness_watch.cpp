@@ -12,12 +12,14 @@ void completeness_watch::check_later() {
 }
 
 void completeness_watch::check() {
-  const auto home = pool_.lock();
-  if (!home || home->ended() != errc::none || home->is_ready(detail::default_alone_after)) return;
+  const auto home = home_.lock();
+  if (!home || home->ended() != errc::none
+      || home->readiness().is_ready(detail::default_alone_after))
+    return;
   const auto judge = [this, actor = self_.address()](const auto& snapshot) {
     post(caf::actor_cast<caf::actor>(actor), [this, snapshot] {
       if (!snapshot || !is_complete(*snapshot)) return check_later();
-      if (const auto tracker = pool_.lock()) tracker->was_complete = true;
+      if (const auto tracker = home_.lock()) tracker->readiness().was_complete = true;
     });
   };
   collect_snapshot(home, *home->node(), judge, work_kind::bookkeeping);

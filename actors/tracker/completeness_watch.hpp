@@ -15,10 +15,11 @@ namespace rollcall::actors {
 class completeness_watch {
 public:
   completeness_watch(const actor_work& owner, caf::local_actor& self,
-                     const std::shared_ptr<pool>& home)
-      : owner_(owner), self_(self), pool_(home) {}
+                     const std::shared_ptr<tracker_state>& home)
+      : owner_(owner), self_(self), home_(home) {}
 
-  /// Checks until it can set `pool::was_complete`. Requires a started tracker that has a node.
+  /// Checks until it can set `known_readiness::was_complete`. Requires a started tracker that has a
+  /// node.
   void start() { check_later(); }
 
 private:
@@ -28,7 +29,7 @@ private:
 
   const actor_work& owner_;
   caf::local_actor& self_;
-  std::weak_ptr<pool> pool_;
+  std::weak_ptr<tracker_state> home_;
   const cluster::instant alone_at_ = running_now(self_.home_system()) + detail::default_alone_after;
 };
 

@@ -13,8 +13,8 @@ void send_exit_message(const caf::actor_addr& receiver, caf::exit_msg exit) {
     compat::anon_send(actor, std::move(exit));
 }
 
-std::shared_ptr<pool> dependents::running_pool() const {
-  auto home = pool_.lock();
+std::shared_ptr<tracker_state> dependents::running_tracker() const {
+  auto home = home_.lock();
   return home && home->ended() == errc::none ? home : nullptr;
 }
 
@@ -29,7 +29,7 @@ void dependents::add(const caf::actor_addr& who) {
 }
 
 void dependents::remove(const caf::actor_addr& who, bool presences_left) {
-  if (!running_pool()) return;
+  if (!running_tracker()) return;
   const std::lock_guard guard{mutex_};
   const auto found = entries_.find(key_of(who));
   if (found == entries_.end()) return;
@@ -60,7 +60,7 @@ std::shared_ptr<presence_driver> dependents::share(const caf::actor_addr& who,
 }
 
 void dependents::set_presences_left(const caf::actor_addr& who, bool have_left) {
-  if (!running_pool()) return;
+  if (!running_tracker()) return;
   const std::lock_guard guard{mutex_};
   if (const auto found = entries_.find(key_of(who)); found != entries_.end())
     found->second.presences_left = have_left;

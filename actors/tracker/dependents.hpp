@@ -6,7 +6,7 @@
 // Thread-safety: any thread. No actor is kept alive.
 #pragma once
 
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "actors/tracker/retry_pacer.hpp"
 
 #include <cstdint>
@@ -25,10 +25,10 @@ void send_exit_message(const caf::actor_addr& receiver, caf::exit_msg);
 
 class dependents : public std::enable_shared_from_this<dependents> {
 public:
-  explicit dependents(const std::shared_ptr<pool>& home) : pool_(home) {}
+  explicit dependents(const std::shared_ptr<tracker_state>& home) : home_(home) {}
 
   /// Returns null once the tracker is stopping.
-  std::shared_ptr<pool> running_pool() const;
+  std::shared_ptr<tracker_state> running_tracker() const;
   retry_pacer& retries() noexcept { return retries_; }
 
   /// The calls are counted. An actor gets one message, however often it was added.
@@ -63,7 +63,7 @@ private:
     std::weak_ptr<presence_driver> presences{};
   };
 
-  const std::weak_ptr<pool> pool_;
+  const std::weak_ptr<tracker_state> home_;
   retry_pacer retries_;
   std::mutex mutex_;
   std::map<actor_key, entry> entries_;

@@ -4,7 +4,7 @@
 #include "actors/messages/access.hpp"
 #include "actors/messages/clock.hpp"
 #include "actors/state/node_state.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "actors/shard/shard_drains.hpp"
 #include "base/lost_nodes.hpp"
 #include "cluster/runtime/caf_actors.hpp"
@@ -475,7 +475,7 @@ private:
 void export_metrics(caf::actor_system& system, const tracker& t, const cluster_node& n) {
   if (t)
     if (const auto all = metrics_of(t); !all.empty() || !t.running())
-      registry_writer::write(system, actors::access::pool_of(t)->weak_from_this(), all);
+      registry_writer::write(system, actors::access::state_of(t)->weak_from_this(), all);
   if (n)
     if (const auto all = metrics_of(n); !all.empty() || !n.as_actor())
       registry_writer::write(system, actors::access::state_of(n)->weak_from_this(), all);

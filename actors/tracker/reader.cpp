@@ -60,9 +60,9 @@ void enqueue_at(const caf::strong_actor_ptr& from, const caf::strong_actor_ptr& 
 
 } // namespace
 
-reader::reader(caf::actor_config& cfg, const std::shared_ptr<pool>& shards)
+reader::reader(caf::actor_config& cfg, const std::shared_ptr<tracker_state>& shards)
     : on_own_threads(cfg, shards.get()),
-      pool_(shards),
+      home_(shards),
       ids_(std::make_shared<subscription_ids>(shards->node_name(), shards->name())) {}
 
 bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_id& own_node) {
@@ -79,14 +79,14 @@ compat::enqueued reader::enqueue(caf::mailbox_element_ptr element, compat::execu
     return on_own_threads::enqueue(std::move(element), context);
   // A local query takes the tracker's route at once, so that no later request overtakes it.
   if (element->sender && element->sender->node() == node() && is_query(*element))
-    if (const auto shards = pool_.lock())
+    if (const auto shards = home_.lock())
       if (const auto tracker = caf::actor_cast<caf::strong_actor_ptr>(shards->supervisor()))
         return tracker->get()->enqueue(std::move(element), context);
   return receive_later(std::move(element),
                        [this](caf::mailbox_element_ptr next) { receive(std::move(next), false); });
 }
 
-void reader::take_from_tracker(const reader_actor& handle, pool& home,
+void reader::take_from_tracker(const reader_actor& handle, tracker_state& home,
                                caf::mailbox_element_ptr element) {
   auto& self = dynamic_cast<reader&>(*caf::actor_cast<caf::abstract_actor*>(handle));
   const requester from{element->sender, element->mid};
@@ -107,7 +107,7 @@ void reader::take_from_tracker(const reader_actor& handle, pool& home,
 
 template <class Receive>
 compat::enqueued reader::receive_later(caf::mailbox_element_ptr element, Receive take) {
-  if (pool_.expired() || getf(is_terminated_flag)) {
+  if (home_.expired() || getf(is_terminated_flag)) {
     compat::reject(*element, make_error(errc::shutting_down));
     return compat::enqueued(false);
   }
@@ -131,7 +131,7 @@ caf::behavior reader::make_behavior() {
 }
 
 void reader::on_exit() {
-  if (const auto home = pool_.lock(); home && home->ended() == errc::none)
+  if (const auto home = home_.lock(); home && home->ended() == errc::none)
     notify({notice_level::error, "warning", errc::none, home->node_name(), home->name(),
             "the tracker's reader has exited (" + cluster::end_reason(fail_state())
                 + "), and its subscriptions have ended: find the reader again, which restarts it"});
@@ -162,7 +162,7 @@ void reader::receive(caf::mailbox_element_ptr owned, bool may_write) {
   if (consists_of<ready_msg>(content)) return ask_after_states(from, compat::take_content(element));
   if (!may_write) return reject(from, caf::make_error(caf::sec::unexpected_message));
   const auto route = find_route(element);
-  if (const auto shards = pool_.lock()) return route(shards, *this, std::move(owned));
+  if (const auto shards = home_.lock()) return route(shards, *this, std::move(owned));
   reject(from, make_error(errc::shutting_down));
 }
 
@@ -196,7 +196,7 @@ void reader::reject(const requester& to, caf::error why) {
 }
 
 void reader::ask_tracker(query open, caf::message content) {
-  const auto shards = pool_.lock();
+  const auto shards = home_.lock();
   const auto tracker = shards ? shards->supervisor() : shard_actor{};
   if (!tracker || queries_.size() >= max_open_queries) {
     if (open.subscription != 0) remove_subscription(open.subscription);
@@ -231,12 +231,12 @@ void reader::take_response(std::uint64_t number, caf::message content) {
 }
 
 caf::actor reader::node_actor_handle() const {
-  const auto shards = pool_.lock();
+  const auto shards = home_.lock();
   return shards ? shards->node()->actor() : nullptr;
 }
 
 std::optional<std::size_t> reader::link_limit_of(const caf::strong_actor_ptr& actor) const {
-  const auto shards = pool_.lock();
+  const auto shards = home_.lock();
   if (!shards || !shards->node() || !actor || actor->node() == node()) return std::nullopt;
   return shards->node()->link_limit_of(actor);
 }
@@ -272,7 +272,7 @@ void reader::subscribe(const requester& from, subscribe_msg request) {
 
 void reader::add_subscription(const requester& from, subscribe_msg request,
                               const expected<subscription_ids::claim_ptr>& claim) {
-  const auto shards = pool_.lock();
+  const auto shards = home_.lock();
   if (!shards) return reject(from, make_error(errc::shutting_down));
   const auto listener = request.who;
   cluster::library_turn::hold(listener);
@@ -302,7 +302,7 @@ void reader::add_subscription(const requester& from, subscribe_msg request,
 
 void reader::unsubscribe(const requester& from, std::uint64_t id) {
   const auto who = caller_of(from);
-  const auto shards = pool_.lock();
+  const auto shards = home_.lock();
   auto* table = ids_.get();
   auto claims = table->find(who, id);
   if (claims && claims->empty() && shards && who.process != node()) {
@@ -331,7 +331,7 @@ void reader::remove_subscription(std::uint64_t key) {
     watched->second.subscriptions.erase(key);
     if (watched->second.subscriptions.empty()) subscribers_.erase(watched);
   }
-  if (const auto shards = pool_.lock())
+  if (const auto shards = home_.lock())
     if (const auto tracker = caf::actor_cast<caf::strong_actor_ptr>(shards->supervisor()))
       compat::numbered_request(this, tracker, ++last_request_, unsubscribe_msg{key});
 }

@@ -7,7 +7,7 @@
 // What it sends over a link of the cluster passes through the node's `link_pacer`.
 #pragma once
 
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "cluster/runtime/own_threads.hpp"
 
 #include <cstddef>
@@ -27,13 +27,13 @@ public:
   /// Each query can cost a copy of a topic, so a client that never waits must be told to.
   static constexpr std::size_t max_open_queries = 65'536;
 
-  reader(caf::actor_config&, const std::shared_ptr<pool>&);
+  reader(caf::actor_config&, const std::shared_ptr<tracker_state>&);
 
   /// Returns true if the tracker must hand this message to its reader, since it involves an actor
   /// of another process.
   static bool is_responsible_for(caf::mailbox_element&, const caf::node_id& own_node);
   /// Takes such a message. One that is not a read goes on to the shards, in its turn.
-  static void take_from_tracker(const reader_actor&, pool&, caf::mailbox_element_ptr);
+  static void take_from_tracker(const reader_actor&, tracker_state&, caf::mailbox_element_ptr);
 
   const char* name() const override { return "rollcall.reader"; }
   using on_own_threads::enqueue;
@@ -107,7 +107,7 @@ private:
   void pass_on(const requester& shard, const diff_msg&);
   void send_waiting(std::uint64_t key, subscription&);
 
-  const std::weak_ptr<pool> pool_;
+  const std::weak_ptr<tracker_state> home_;
   std::uint64_t last_request_ = 0;
   std::unordered_map<std::uint64_t, query> queries_;              ///< by request number
   std::unordered_map<std::uint64_t, sent_delivery> deliveries_;   ///< by request number

@@ -19,7 +19,7 @@ namespace {
 
 expected<cluster::node_snapshot> take_snapshot(const tracker& here,
                                                const actors::node_state& node) {
-  const auto shards = actors::access::pool_of(here)->shared_from_this();
+  const auto shards = actors::access::state_of(here)->shared_from_this();
   if (actors::handler_scope::inside(&shards->system()) || actors::own_shard(*shards))
     return make_error(errc::would_deadlock);
   const auto until = actors::deadline_after(here.timeout());
@@ -32,21 +32,21 @@ expected<cluster::node_snapshot> take_snapshot(const tracker& here,
 
 cluster_node node_or_own(const tracker& here, cluster_node given) {
   if (given || !here) return given;
-  return actors::access::make_node(actors::access::pool_of(here)->node());
+  return actors::access::make_node(actors::access::state_of(here)->node());
 }
 
 } // namespace
 
 std::function<actors::start_progress()> actors::make_start_check(tracker t, cluster_node n,
                                                                  millis alone_after) {
-  const auto start = t ? running_now(access::pool_of(t)->system()) : cluster::instant{0};
+  const auto start = t ? running_now(access::state_of(t)->system()) : cluster::instant{0};
   return [here = std::move(t), node = std::move(n), alone_after, ready = false,
           rules = cluster::readiness{start, alone_after}]() mutable -> start_progress {
     if (!ready && !here.running()) return {"the tracker has ended"};
     ready = ready || !node;
     if (ready) return {{}, true};
     const auto& state = *access::state_of(node);
-    auto& home = *access::pool_of(here);
+    auto& home = *access::state_of(here);
     // An earlier result does not count: a program may start a check later in order to wait longer.
     const auto snapshot = take_snapshot(here, state);
     const auto is_self = [&](const cluster::peer_contact& x) {
@@ -62,7 +62,7 @@ std::function<actors::start_progress()> actors::make_start_check(tracker t, clus
     };
     auto verdict = find_missing(rules, home, snapshot, state);
     ready = verdict.ready();
-    if (ready && home.node().get() == &state) home.set_ready(alone_after);
+    if (ready && home.node().get() == &state) home.readiness().set_ready(alone_after);
     return {std::move(verdict.missing), verdict.cause == cluster::obstacle::peers,
             verdict.cause == cluster::obstacle::configuration,
             snapshot && std::ranges::all_of(snapshot->peers, is_no_running_peer)};

@@ -15,12 +15,12 @@ namespace {
 constexpr millis ready_check_interval{20};
 
 /// Asks the shards from `number` on, one after the other.
-void add_shards(const std::shared_ptr<pool>& home, std::size_t number,
+void add_shards(const std::shared_ptr<tracker_state>& home, std::size_t number,
                 const std::shared_ptr<cluster::node_snapshot>& snapshot,
                 const reply_to<cluster::node_snapshot>& reply, work_kind kind) {
   for (; number < home->size() && !snapshot->peers.empty(); ++number) {
     auto why = errc::none;
-    if (const auto next = home->handle(number, why))
+    if (const auto next = home->shards().handle(number, why))
       return run_in<shard>(
           next,
           [=](shard& self) {
@@ -36,7 +36,7 @@ void add_shards(const std::shared_ptr<pool>& home, std::size_t number,
 
 } // namespace
 
-void collect_snapshot(const std::shared_ptr<pool>& home, const node_state& node,
+void collect_snapshot(const std::shared_ptr<tracker_state>& home, const node_state& node,
                       const reply_to<cluster::node_snapshot>& done, work_kind kind) {
   if (const auto why = node.refusal()) return done(make_error(why.code, why.message));
   const ticket<cluster::node_snapshot> reply{
@@ -53,12 +53,12 @@ void collect_snapshot(const std::shared_ptr<pool>& home, const node_state& node,
   });
 }
 
-cluster::readiness_verdict find_missing(cluster::readiness& rules, pool& home,
+cluster::readiness_verdict find_missing(cluster::readiness& rules, tracker_state& home,
                                         const expected<cluster::node_snapshot>& snapshot,
                                         const node_state& node) {
   if (!snapshot) return {render(snapshot.error())};
   auto verdict = rules.evaluate(*snapshot, running_now(home.system()));
-  if (verdict.needs_warning && !home.has_warned_of_exclusion.test_and_set())
+  if (verdict.needs_warning && !home.readiness().has_warned_of_exclusion.test_and_set())
     node.warn(verdict.missing);
   for (const auto& peer : verdict.skipped)
     node.warn("this node is ready without the presences of " + peer.name + ": " + peer.reason);
@@ -66,9 +66,9 @@ cluster::readiness_verdict find_missing(cluster::readiness& rules, pool& home,
 }
 
 void ready_requests::add(const ready_msg& request, const reply_to<void>& reply) {
-  const auto home = pool_.lock();
+  const auto home = home_.lock();
   if (home->ended() != errc::none) return reply(make_error(home->ended()));
-  if (!home->node() || home->is_ready(detail::default_alone_after)) return reply({});
+  if (!home->node() || home->readiness().is_ready(detail::default_alone_after)) return reply({});
   if (by_deadline_.size() >= max_waiting)
     return reply(
         make_error(errc::limit_reached,
@@ -94,7 +94,7 @@ void ready_requests::check() {
     check();
   });
   if (std::exchange(snapshot_is_pending_, true)) return;
-  const auto home = pool_.lock();
+  const auto home = home_.lock();
   collect_snapshot(home, *home->node(), [this, actor = self_.address()](const auto& snapshot) {
     post(caf::actor_cast<caf::actor>(actor), [this, snapshot] { take_snapshot(snapshot); });
   });
@@ -102,13 +102,13 @@ void ready_requests::check() {
 
 void ready_requests::take_snapshot(const expected<cluster::node_snapshot>& snapshot) {
   snapshot_is_pending_ = false;
-  const auto home = pool_.lock();
-  if (home->is_ready(detail::default_alone_after)) return answer_all({});
+  const auto home = home_.lock();
+  if (home->readiness().is_ready(detail::default_alone_after)) return answer_all({});
   const auto& node = *home->node();
   if (const auto why = node.refusal()) return answer_all(make_error(why.code, why.message));
   missing_ = find_missing(*rules_, *home, snapshot, node).missing;
   if (!missing_.empty()) return;
-  home->set_ready(detail::default_alone_after);
+  home->readiness().set_ready(detail::default_alone_after);
   answer_all({});
 }
 

@@ -46,11 +46,12 @@ reply_to<Reply> sum_of_replies(std::size_t count, const reply_to<Reply>& reply) 
 /// Leaves out shards whose handler returned ignore.
 std::vector<std::size_t> tracker_request::shards(std::optional<std::size_t> only) const {
   if (only_shard_) return {*only_shard_};
-  if (const auto single = pool_->only_shard()) return {*single};
+  if (const auto single = home_->only_shard()) return {*single};
   if (only) return {*only};
   std::vector<std::size_t> result;
-  for (std::size_t i = 0; i < pool_->size(); ++i)
-    if (auto why = errc::none; pool_->handle(i, why) || why != errc::ignored) result.push_back(i);
+  for (std::size_t i = 0; i < home_->size(); ++i)
+    if (auto why = errc::none; home_->shards().handle(i, why) || why != errc::ignored)
+      result.push_back(i);
   if (result.empty()) result.push_back(0); // It replies with `ignored`.
   return result;
 }
@@ -58,8 +59,8 @@ std::vector<std::size_t> tracker_request::shards(std::optional<std::size_t> only
 template <class Reply>
 std::shared_ptr<call_result<Reply>> tracker_request::result_for(reply_to<Reply> reply) const {
   return std::make_shared<call_result<Reply>>(
-      [home = pool_, reply = std::move(reply)](expected<Reply> outcome) {
-        reply(home->explain(std::move(outcome)));
+      [home = home_, reply = std::move(reply)](expected<Reply> outcome) {
+        reply(home->stopping().explain(std::move(outcome)));
       });
 }
 
@@ -69,7 +70,7 @@ void tracker_request::ask(std::size_t shard, Message message, reply_to<Reply> re
   if (only_handle_)
     call_shard(only_handle_, std::move(operation));
   else
-    call_shard(*pool_, shard, std::move(operation));
+    call_shard(*home_, shard, std::move(operation));
 }
 
 template <class Message, class Reply>
@@ -85,7 +86,7 @@ void tracker_request::route(const Message& message, const reply_to<Reply>& reply
   if constexpr (row_of<Message>.route == routing::all_shards)
     ask_all(message, reply);
   else if constexpr (row_of<Message>.route == routing::any_shard)
-    ask(pool_->first_running(), message, reply);
+    ask(home_->shards().first_running(), message, reply);
   else
     send(message, reply);
 }
@@ -94,25 +95,25 @@ void tracker_request::route(const Message& message, const reply_to<Reply>& reply
 
 /// A group of syncs waits for its turn in one shard, so it grows with the tracker's backlog.
 void tracker_request::send(const sync_msg& request, const reply_to<sync_reply>& reply) const {
-  auto& groups = pool_->syncs();
+  auto& groups = home_->shards().syncs();
   const auto group = groups.join(request, reply, steady_now());
   if (!group) return;
   const auto begin = [*this, request, &groups, group](const expected<void>& /*turn*/) {
     ask_all(request, groups.close(group));
   };
-  if (group->is_alone || !pool_->node()) return begin({});
-  ask<void>(pool_->first_running(), await_turn_msg{}, begin);
+  if (group->is_alone || !home_->node()) return begin({});
+  ask<void>(home_->shards().first_running(), await_turn_msg{}, begin);
 }
 
 /// Many leases in one message save messages, but other messages must not wait long.
 void tracker_request::send(const renew_msg& request, const reply_to<renew_reply>& reply) const {
   constexpr std::size_t max_leases = 4096;
-  if (request.leases.empty() || pool_->only_shard())
-    return ask(pool_->first_running(), request, reply);
+  if (request.leases.empty() || home_->only_shard())
+    return ask(home_->shards().first_running(), request, reply);
   std::map<std::size_t, std::vector<renew_msg>> by_shard;
   std::size_t count = 0;
   for (const auto& one : request.leases) {
-    auto& parts = by_shard[pool_->shard_of(one)];
+    auto& parts = by_shard[home_->shard_of(one)];
     if (parts.empty() || parts.back().leases.size() == max_leases) {
       parts.push_back({{}, request.ttl_ms});
       ++count;
@@ -137,10 +138,10 @@ void tracker_request::subscribe(subscribe_msg request, std::shared_ptr<void> fol
                                 const reply_to<subscribe_reply>& reply, millis interval) const {
   if (!request.who) request.who = sender_;
   auto only = only_shard_;
-  if (!only && request.what == selection::topic) only = pool_->shard_of(request.text);
-  if (!only && pool_->size() == 1) only = 0;
+  if (!only && request.what == selection::topic) only = home_->shard_of(request.text);
+  if (!only && home_->size() == 1) only = 0;
   const caller subscriber{{}, request.who ? request.who->id() : 0};
-  const auto claimed = pool_->subscriptions().claim(sender(), subscriber, request.id, only);
+  const auto claimed = home_->subscriptions().claim(sender(), subscriber, request.id, only);
   if (!claimed) return reply(claimed.error());
   (*claimed)->follower = std::move(follower);
   (*claimed)->interval = interval;
@@ -151,7 +152,7 @@ void tracker_request::subscribe(subscribe_msg request, std::shared_ptr<void> fol
       });
   // No message of an earlier subscription with this ID may follow the reply.
   for (const auto& [key, where] : predecessors)
-    tracker_request{pool_}.ask_all<remove_subscription, void>(
+    tracker_request{home_}.ask_all<remove_subscription, void>(
         {key}, [add](const expected<void>& /*removed*/) { add({}); }, where);
   ask_all(add_subscription{std::move(request), *claimed}, add, only);
 }
@@ -165,7 +166,7 @@ void tracker_request::decide(subscription_claim& claim, const expected<void>& ta
         {claim.key}, [](const expected<void>& /*done*/) {}, claim.shard);
   };
   if (!taken) {
-    pool_->subscriptions().cancel(claim);
+    home_->subscriptions().cancel(claim);
     tell_shards();
     return reply(taken.error());
   }
@@ -180,7 +181,7 @@ void tracker_request::decide(subscription_claim& claim, const expected<void>& ta
 }
 
 void tracker_request::send(const unsubscribe_msg& request, const reply_to<void>& reply) const {
-  auto claims = pool_->subscriptions().find(sender(), request.id);
+  auto claims = home_->subscriptions().find(sender(), request.id);
   if (!claims) return reply(claims.error());
   std::erase_if(*claims, [this](const auto& claim) {
     return only_shard_ && claim->shard && claim->shard != only_shard_;
@@ -189,9 +190,9 @@ void tracker_request::send(const unsubscribe_msg& request, const reply_to<void>&
   const auto add = sum_of_replies(claims->size(), reply);
   for (const auto& claim : *claims) {
     const bool is_remote = claim->subscriber.process != caf::node_id{};
-    if (!only_shard_ || claim->shard || is_remote) pool_->subscriptions().cancel(*claim);
+    if (!only_shard_ || claim->shard || is_remote) home_->subscriptions().cancel(*claim);
     if (is_remote)
-      run_in<reader>(pool_->reader(), [key = claim->key, add](reader& relay) {
+      run_in<reader>(home_->reader(), [key = claim->key, add](reader& relay) {
         relay.remove_subscription(key);
         add({});
       });
@@ -203,19 +204,20 @@ void tracker_request::send(const unsubscribe_msg& request, const reply_to<void>&
 // -- requests to the tracker itself ---------------------------------------------------
 
 void tracker_request::send(const observe_msg& request, const reply_to<void>& reply) const {
-  reply(pool_->observe(request.who ? request.who : sender_.get()));
+  reply(home_->observe(request.who ? request.who : sender_.get()));
 }
 
 void tracker_request::send(const ready_msg& request, const reply_to<void>& reply) const {
   // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the lambda owns its copy of `reply`
-  run_in<supervisor>(pool_->supervisor(),
+  run_in<supervisor>(home_->supervisor(),
                      [request, reply](supervisor& self) { self.await_readiness(request, reply); });
 }
 
 void tracker_request::stop(bool permdown, const reply_to<void>& reply) const {
-  pool_->end(errc::shutting_down); // Later requests are rejected, and earlier ones are served.
+  home_->stopping().end(
+      errc::shutting_down); // Later requests are rejected, and earlier ones are served.
   const auto how = permdown ? stop_order::kind::permdown : stop_order::kind::graceful;
-  pool_->stop({how}, reply, caf::actor_cast<caf::actor_addr>(sender_.get()));
+  home_->stop({how}, reply, caf::actor_cast<caf::actor_addr>(sender_.get()));
 }
 
 // -- messages -------------------------------------------------------------------------
@@ -256,8 +258,9 @@ void send_and_respond(const tracker_request& request, caf::abstract_actor& self,
   request.route<Reply>(message, respond);
 }
 
-void pass_to_shard(const pool& home, std::size_t number, caf::mailbox_element_ptr element) {
-  home.with_shard(
+void pass_to_shard(const tracker_state& home, std::size_t number,
+                   caf::mailbox_element_ptr element) {
+  home.shards().with_shard(
       number, [&home, held = std::move(element)](const expected<inner_shard>& to) mutable {
         if (to) {
           caf::actor_cast<caf::abstract_actor*>(*to)->enqueue(std::move(held), nullptr);
@@ -281,7 +284,7 @@ concept has_type_id = std::is_void_v<T> || requires {
 };
 
 template <class Message>
-void route_message(const std::shared_ptr<pool>& shards, caf::abstract_actor& self,
+void route_message(const std::shared_ptr<tracker_state>& shards, caf::abstract_actor& self,
                    caf::mailbox_element_ptr element) {
   constexpr auto row = row_of<Message>;
   using Reply = reply_of<Message>; // If this fails, add the message to tracker_actor.
@@ -325,7 +328,7 @@ message_route find_route(caf::mailbox_element& element) {
   });
 }
 
-void route_subscription(const std::shared_ptr<pool>& shards, std::size_t number,
+void route_subscription(const std::shared_ptr<tracker_state>& shards, std::size_t number,
                         const inner_shard& self, caf::mailbox_element_ptr element) {
   tracker_request request{shards, element->sender};
   request.confine_to(number, self);

@@ -19,8 +19,9 @@ namespace rollcall::actors {
 class tracker_request {
 public:
   /// `sender` is null for a function call.
-  explicit tracker_request(std::shared_ptr<pool> shards, caf::strong_actor_ptr sender = nullptr)
-      : pool_(std::move(shards)), sender_(std::move(sender)) {}
+  explicit tracker_request(std::shared_ptr<tracker_state> shards,
+                           caf::strong_actor_ptr sender = nullptr)
+      : home_(std::move(shards)), sender_(std::move(sender)) {}
   /// For a request that was sent to one shard's own handle.
   void confine_to(std::size_t number, inner_shard handle) {
     only_shard_ = number;
@@ -56,20 +57,20 @@ private:
               const reply_to<subscribe_reply>&) const;
   void stop(bool permdown, const reply_to<void>&) const;
 
-  std::shared_ptr<pool> pool_;
+  std::shared_ptr<tracker_state> home_;
   cluster::held_actor sender_;
   std::optional<std::size_t> only_shard_;
   inner_shard only_handle_;
 };
 
 /// Routes a message that was sent to `self`. Requires that the tracker has started.
-using message_route = void (*)(const std::shared_ptr<pool>&, caf::abstract_actor& self,
+using message_route = void (*)(const std::shared_ptr<tracker_state>&, caf::abstract_actor& self,
                                caf::mailbox_element_ptr);
 /// Returns null if the message is not an operation of a tracker.
 message_route find_route(caf::mailbox_element&);
 
 /// Routes a `subscribe_msg` or an `unsubscribe_msg` that was sent to a shard's own handle.
-void route_subscription(const std::shared_ptr<pool>&, std::size_t number, const inner_shard& self,
-                        caf::mailbox_element_ptr);
+void route_subscription(const std::shared_ptr<tracker_state>&, std::size_t number,
+                        const inner_shard& self, caf::mailbox_element_ptr);
 
 } // namespace rollcall::actors

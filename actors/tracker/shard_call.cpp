@@ -7,11 +7,12 @@ void call_shard(const inner_shard& receiver, shard_call operation) {
       receiver, [run = std::move(operation.run)](shard& self) { run(&self); }, operation.kind);
 }
 
-void call_shard(const pool& shards, std::size_t number, shard_call operation) {
-  shards.with_shard(number, [held = std::move(operation)](const expected<inner_shard>& to) mutable {
-    if (!to) return held.run(to.error());
-    call_shard(*to, std::move(held));
-  });
+void call_shard(const tracker_state& shards, std::size_t number, shard_call operation) {
+  shards.shards().with_shard(
+      number, [held = std::move(operation)](const expected<inner_shard>& to) mutable {
+        if (!to) return held.run(to.error());
+        call_shard(*to, std::move(held));
+      });
 }
 
 } // namespace rollcall::actors

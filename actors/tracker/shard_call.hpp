@@ -38,6 +38,6 @@ shard_call make_shard_call(Message&& operation, const std::shared_ptr<call_resul
 }
 
 void call_shard(const inner_shard& receiver, shard_call);
-void call_shard(const pool& shards, std::size_t number, shard_call);
+void call_shard(const tracker_state& shards, std::size_t number, shard_call);
 
 } // namespace rollcall::actors

@@ -2,6 +2,7 @@
 
 #include "actors/state/node_state.hpp"
 #include "actors/tracker/router.hpp"
+#include "actors/state/tracker_registry.hpp"
 #include "cluster/runtime/end_reason.hpp"
 
 #include <algorithm>
@@ -19,15 +20,15 @@ std::string words_of(const caf::error& why) {
 
 using namespace std::chrono_literals;
 
-supervisor::supervisor(tracker_impl& self, std::shared_ptr<pool> x)
+supervisor::supervisor(tracker_impl& self, std::shared_ptr<tracker_state> x)
     : actor_work(self, x->node_name(), x->name(), x->spawned()),
       self_(self),
-      pool_(std::move(x)),
+      home_(std::move(x)),
       on_down_([this](const caf::actor_addr& who, const caf::error& why) { is_down(who, why); }),
-      children_(pool_->size()),
-      ready_(*this, self, pool_) {
+      children_(home_->size()),
+      ready_(*this, self, home_) {
   for (std::uint32_t i = 0; i < children_.size(); ++i)
-    children_[i].memory = std::make_shared<shard_memory>(*pool_, i);
+    children_[i].memory = std::make_shared<shard_memory>(*home_, i);
 }
 
 // -- start --------------------------------------------------------------------------
@@ -35,22 +36,22 @@ supervisor::supervisor(tracker_impl& self, std::shared_ptr<pool> x)
 void supervisor::publish_handle() {
   // CAF runs the monitor that was attached first after all others.
   self_.attach_functor(
-      [home = pool_, others = dependents_, me = self_.address()](const caf::error& why) {
+      [home = home_, others = dependents_, me = self_.address()](const caf::error& why) {
         others->notify_all({me, why});
         home->down().finish(why);
       });
-  pool_->set_supervisor(tracker_actor{&self_}, *this);
+  home_->set_supervisor(tracker_actor{&self_}, *this);
 }
 
 void supervisor::start() {
-  if (!pool_) return; // the test fixture has ended
-  if (!pool_->node()) return start_next();
-  pool_->node()->start.wait([me = self_.address()](const caf::error& failure) {
+  if (!home_) return; // the test fixture has ended
+  if (!home_->node()) return start_next();
+  home_->node()->start.wait([me = self_.address()](const caf::error& failure) {
     run_in<supervisor>(me, [failure](supervisor& self) {
       if (self.is_stopping()) return;
       if (failure) return self.start_failed(failure);
       // The node may have begun to stop before it could reach this actor.
-      if (const auto why = self.pool_->node()->refusal())
+      if (const auto why = self.home_->node()->refusal())
         return self.start_failed(make_error(why.code, why.message));
       self.start_next();
     });
@@ -59,24 +60,24 @@ void supervisor::start() {
 
 void supervisor::start_next() {
   for (; next_ < children_.size(); ++next_)
-    if (pool_->only_shard().value_or(next_) == next_) return spawn_child(next_);
+    if (home_->only_shard().value_or(next_) == next_) return spawn_child(next_);
   const bool any = std::any_of(children_.begin(), children_.end(),
                                [](const child& x) { return x.state == state::running; });
   if (!any) return start_failed(make_error(errc::ignored));
-  if (pool_->node()) completeness_.start();
+  if (home_->node()) completeness_.start();
   step(lifecycle::event::started);
-  pool_->start()->finish({});
+  home_->start()->finish({});
 }
 
 void supervisor::spawn_child(std::size_t number) {
   const auto me = self_.address();
   const auto memory = children_[number].memory;
-  const auto farewell = [me, home = pool_, number](const caf::actor_addr& who) {
+  const auto farewell = [me, home = home_, number](const caf::actor_addr& who) {
     if (home->only_shard()) registry::remove(home.get()); // Its own monitors may spawn it again.
-    home->hold_requests(number, who);
+    home->shards().hold_requests(number, who);
     run_in<supervisor>(me, [who](supervisor& self) { self.is_over(who); });
   };
-  auto handle = pool_->system().spawn<shard>(pool_, static_cast<std::uint32_t>(number),
+  auto handle = home_->system().spawn<shard>(home_, static_cast<std::uint32_t>(number),
                                              shard::setup{memory, farewell, route_subscription});
   children_[number] = {.handle = handle, .state = state::starting, .memory = memory};
   compat::monitor(&self_, handle, on_down_);
@@ -100,7 +101,7 @@ void supervisor::started(std::size_t number, const caf::actor_addr& who, const i
     it.state = state::ignored;
     it.memory->input->close();
     it.memory->driver.drop_machine();
-    pool_->publish(number, {{}, nullptr, errc::ignored});
+    home_->shards().publish(number, {{}, nullptr, errc::ignored});
     break;
   case init_result::kind::stop:
     if (first) start_failed(x.why());
@@ -151,7 +152,7 @@ void supervisor::ended(child& x) {
   if (number == next_)
     return start_failed(
         make_error(errc::init_failed, "the shard exited during init: " + words_of(why)));
-  if (pool_->only_shard()) return stop({});
+  if (home_->only_shard()) return stop({});
   restart(number, why);
 }
 
@@ -159,15 +160,15 @@ void supervisor::restart(std::size_t number, const caf::error& why) {
   const auto time = cluster::steady_time();
   while (!restarts_.empty() && time - restarts_.front() > 1s) restarts_.pop_front();
   restarts_.push_back(time);
-  if (restarts_.size() > pool_->size() * 2)
+  if (restarts_.size() > home_->size() * 2)
     return stop({stop_order::kind::failure, make_error(errc::too_many_restarts)});
   ++children_[number].memory->before.restarts;
   tracker_event x;
   x.kind = tracker_event_kind::shard_restarted;
-  x.tracker = pool_->name();
+  x.tracker = home_->name();
   x.shard = static_cast<std::uint32_t>(number);
   x.text = words_of(why);
-  pool_->emit(x);
+  home_->emit(x);
   spawn_child(number);
 }
 
@@ -177,26 +178,26 @@ void supervisor::fail(const caf::error& why) {
   const bool killed = code_of(why) == errc::none;
   tracker_event x;
   x.kind = tracker_event_kind::tracker_failed;
-  x.tracker = pool_->name();
+  x.tracker = home_->name();
   x.code = killed ? errc::shutting_down : code_of(why);
   x.text = killed ? "the tracker's actor was killed: start the tracker again" : text_of(why);
   if (x.text.empty()) x.text = describe(x.code);
-  if (pool_->end(x.code)) pool_->emit(x);
-  pool_->reject_queued();
+  if (home_->stopping().end(x.code)) home_->emit(x);
+  home_->stopping().reject_queued();
 }
 
 void supervisor::stop_children() {
   using kind = stop_order::kind;
   const auto how = order().how;
   if (how == kind::failure) fail(order().reason);
-  pool_->end(errc::shutting_down);
-  const auto why = make_error(pool_->ended());
+  home_->stopping().end(errc::shutting_down);
+  const auto why = make_error(home_->ended());
   // Whoever learns of a failed start may try again at once, so that result waits for `release`.
-  if (how != kind::start_failed) pool_->start()->finish(why);
+  if (how != kind::start_failed) home_->start()->finish(why);
   ready_.answer_all(why);
   const bool bye = how == kind::permdown
                    || (how != kind::failure && how != kind::start_failed
-                       && pool_->options().permdown_on_shutdown);
+                       && home_->options().permdown_on_shutdown);
   for (std::size_t i = 0; i < children_.size(); ++i)
     run_in<shard>(children_[i].handle, [bye, how, memory = children_[i].memory](shard& it) {
       if (how != kind::system_end) return it.stop(bye);
@@ -215,32 +216,32 @@ void supervisor::finish_if_all_ended() {
 void supervisor::release() {
   cluster::own_threads::may_block(); // for the journal, and for destructors of the application
   for (const auto& x : children_) x.memory->input->close();
-  pool_->close(order().how == stop_order::kind::failure ? order().reason : caf::error{});
-  pool_->drop_handler();
+  home_->close(order().how == stop_order::kind::failure ? order().reason : caf::error{});
+  home_->drop_handler();
   for (const auto& x : children_) {
     x.memory->monitors.clear();
     x.memory->subscriptions = {};
   }
-  pool_->start()->finish(order().reason);
+  home_->start()->finish(order().reason);
   finish_release();
 }
 
 bool supervisor::callbacks_are_idle() {
-  const auto& workers = pool_->workers();
-  return workers.empty() && workers.wait_idle({}) && pool_->calls().wait_for_all({});
+  const auto& workers = home_->workers();
+  return workers.empty() && workers.wait_idle({}) && home_->calls().wait_for_all({});
 }
 
 void supervisor::abandon() {
-  if (!pool_) return;
+  if (!home_) return;
   if (!is_stopping()) fail({});
   for (const auto& x : std::exchange(children_, {})) {
     x.memory->input->close();
     if (x.handle) caf::anon_send_exit(x.handle, caf::exit_reason::kill);
   }
-  pool_->close(is_stopping() ? caf::error{} : caf::error{caf::exit_reason::kill});
-  pool_->start()->finish(make_error(errc::shutting_down));
+  home_->close(is_stopping() ? caf::error{} : caf::error{caf::exit_reason::kill});
+  home_->start()->finish(make_error(errc::shutting_down));
   ready_.answer_all(make_error(errc::shutting_down));
-  pool_ = nullptr; // Handles may keep the actor for long.
+  home_ = nullptr; // Handles may keep the actor for long.
 }
 
 // -- messages -------------------------------------------------------------------------
@@ -250,19 +251,19 @@ caf::behavior supervisor::make_behavior() {
   // Operations come through the mailbox only in a test fixture, so that a test can expect them.
   compat::set_default_handler(&self_, [this](caf::message content) {
     auto element = compat::take_over(*self_.current_mailbox_element(), std::move(content));
-    if (!pool_) return compat::reject(*element, make_error(errc::shutting_down));
+    if (!home_) return compat::reject(*element, make_error(errc::shutting_down));
     if (const auto route = find_route(*element)) {
-      --pool_->held_by_fixture;
-      return route(pool_, self_, std::move(element));
+      --home_->held_by_fixture;
+      return route(home_, self_, std::move(element));
     }
-    notify({notice_level::warning, "unexpected_message", errc::none, pool_->node_name(),
-            pool_->name(),
+    notify({notice_level::warning, "unexpected_message", errc::none, home_->node_name(),
+            home_->name(),
             "the tracker has ignored a message that is not in its interface: wrap messages for "
             "the handler in an info_msg"});
     compat::reject(*element, caf::make_error(caf::sec::unexpected_message));
   });
   return {[this](const call_msg& x) {
-    if (pool_) x.run();
+    if (home_) x.run();
   }};
 }
 

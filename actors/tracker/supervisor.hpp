@@ -4,7 +4,7 @@
 // second; beyond, the tracker fails), and ends them. Requests do not pass through it: see router.hpp.
 #pragma once
 
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "actors/lifecycle/actor_work.hpp"
 #include "actors/shard/shard_memory.hpp"
 #include "actors/tracker/completeness_watch.hpp"
@@ -26,12 +26,12 @@ namespace rollcall::actors {
 
 class supervisor final : public actor_work {
 public:
-  supervisor(tracker_impl& self, std::shared_ptr<pool>);
+  supervisor(tracker_impl& self, std::shared_ptr<tracker_state>);
   static supervisor& of(caf::abstract_actor&);
 
   caf::behavior make_behavior() override;
 
-  /// Starts the shards once the node has started. The pool's start gate gets the result.
+  /// Starts the shards once the node has started. The tracker's start gate gets the result.
   void start() override;
   void await_readiness(const ready_msg& x, const reply_to<void>& reply) { ready_.add(x, reply); }
   /// Any thread may call it.
@@ -55,10 +55,10 @@ private:
   void publish_handle() override;
   void stop_children() override;
   void release() override;
-  const void* release_owner() const override { return pool_.get(); }
+  const void* release_owner() const override { return home_.get(); }
   bool callbacks_are_idle() override;
   void abandon() override;
-  bool has_value() const override { return pool_->only_shard() || pool_->has_value(); }
+  bool has_value() const override { return home_->only_shard() || home_->has_value(); }
 
   void spawn_child(std::size_t number);
   void started(std::size_t number, const caf::actor_addr& who, const init_result&);
@@ -73,14 +73,14 @@ private:
   void finish_if_all_ended();
 
   tracker_impl& self_;
-  std::shared_ptr<pool> pool_;
+  std::shared_ptr<tracker_state> home_;
   compat::down_handler on_down_;
   std::vector<child> children_;
   std::size_t next_ = 0; ///< the shard whose first start is awaited; then the pool size
   std::deque<std::chrono::steady_clock::time_point> restarts_;
   ready_requests ready_;
-  completeness_watch completeness_{*this, self_, pool_};
-  const std::shared_ptr<dependents> dependents_ = std::make_shared<dependents>(pool_);
+  completeness_watch completeness_{*this, self_, home_};
+  const std::shared_ptr<dependents> dependents_ = std::make_shared<dependents>(home_);
 };
 
 } // namespace rollcall::actors

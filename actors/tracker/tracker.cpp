@@ -28,34 +28,34 @@ using namespace actors;
 
 // -- what it is ---------------------------------------------------------------------
 
-tracker::tracker(std::shared_ptr<pool> x) : pool_(std::move(x)) {}
+tracker::tracker(std::shared_ptr<tracker_state> x) : home_(std::move(x)) {}
 
 const std::string& tracker::name() const noexcept {
   static const std::string none;
-  return pool_ ? pool_->name() : none;
+  return home_ ? home_->name() : none;
 }
 
 const std::string& tracker::node_name() const noexcept {
   static const std::string none;
-  return pool_ ? pool_->node_name() : none;
+  return home_ ? home_->node_name() : none;
 }
 
-std::size_t tracker::pool_size() const noexcept { return pool_ ? pool_->size() : 0; }
+std::size_t tracker::pool_size() const noexcept { return home_ ? home_->size() : 0; }
 
 const tracker_options& tracker::options() const noexcept {
   static const tracker_options none;
-  return pool_ ? pool_->options() : none;
+  return home_ ? home_->options() : none;
 }
 
 caf::timestamp tracker::now() const noexcept {
-  const auto* const simulation = pool_ ? cluster::simulator::of(pool_->system()) : nullptr;
+  const auto* const simulation = home_ ? cluster::simulator::of(home_->system()) : nullptr;
   return caf::timestamp{std::chrono::microseconds{
-      simulation != nullptr ? simulation->wall_now_us(pool_->system()) : wall_now_us()}};
+      simulation != nullptr ? simulation->wall_now_us(home_->system()) : wall_now_us()}};
 }
 
-bool tracker::running() const noexcept { return pool_ && pool_->ended() == errc::none; }
+bool tracker::running() const noexcept { return home_ && home_->ended() == errc::none; }
 
-bool tracker::draining() const noexcept { return pool_ && pool_->draining(); }
+bool tracker::draining() const noexcept { return home_ && home_->draining(); }
 
 tracker tracker::with_timeout(millis x) const {
   auto copy = *this;
@@ -64,41 +64,41 @@ tracker tracker::with_timeout(millis x) const {
 }
 
 std::size_t tracker::shard_of(std::string_view topic) const noexcept {
-  return pool_ ? pool_->shard_of(topic) : 0;
+  return home_ ? home_->shard_of(topic) : 0;
 }
 
 shard_actor tracker::shard(std::size_t number) const {
   auto why = errc::none;
-  if (!pool_ || number >= pool_->size()) return {};
-  return pool_->handle(number, why);
+  if (!home_ || number >= home_->size()) return {};
+  return home_->shards().handle(number, why);
 }
 
-shard_actor tracker::as_actor() const { return pool_ ? pool_->supervisor() : shard_actor{}; }
+shard_actor tracker::as_actor() const { return home_ ? home_->supervisor() : shard_actor{}; }
 
 shard_actor tracker::route(std::size_t number) const {
-  if (pool_ && pool_->only_shard()) return shard(*pool_->only_shard());
+  if (home_ && home_->only_shard()) return shard(*home_->only_shard());
   // A request must not overtake those that wait at the tracker's actor, nor a stop.
-  const bool others_wait = !running() || !pool_->start()->is_open() || pool_->held_by_fixture != 0
-                           || (number < pool_size() && pool_->holds_requests(number));
+  const bool others_wait = !running() || !home_->start()->is_open() || home_->held_by_fixture != 0
+                           || (number < pool_size() && home_->shards().holds_requests(number));
   const auto direct = others_wait ? shard_actor{} : shard(number);
   return direct ? direct : as_actor();
 }
 
-reader_actor tracker::reader() const { return pool_ ? pool_->reader() : reader_actor{}; }
+reader_actor tracker::reader() const { return home_ ? home_->reader() : reader_actor{}; }
 
 // -- operations ---------------------------------------------------------------------
 
 namespace {
 
 /// Returns why no call is possible now; else none.
-errc refuses_to_ask(const pool* x) noexcept {
+errc refuses_to_ask(const tracker_state* x) noexcept {
   if (x == nullptr) return errc::no_such_tracker;
   if (const auto e = x->ended(); e != errc::none) return e;
   return handler_scope::inside(&x->system()) ? errc::would_deadlock : errc::none;
 }
 
 /// In a deterministic fixture a call has its result at once, or waits for the test itself.
-std::chrono::steady_clock::time_point deadline_of(const pool& where, millis timeout) {
+std::chrono::steady_clock::time_point deadline_of(const tracker_state& where, millis timeout) {
   return deadline_after(where.deterministic() ? millis{0} : timeout);
 }
 
@@ -109,18 +109,18 @@ caf::error blocked_by_fixture() {
 }
 
 template <class T>
-expected<T> wait_for(const pool& where, call_result<T>& x, millis timeout) {
-  auto result = where.explain(
-      x.wait_until(deadline_of(where, timeout), [&where] { return where.closed(); }));
+expected<T> wait_for(const tracker_state& where, call_result<T>& x, millis timeout) {
+  auto result = where.stopping().explain(
+      x.wait_until(deadline_of(where, timeout), [&where] { return where.stopping().closed(); }));
   if (where.deterministic() && !result && code_of(result.error()) == errc::timed_out)
     return blocked_by_fixture();
   return result;
 }
 
 /// Sends the call once the shards have started. Any shard may reject a lease with a wrong number.
-void send_after_start(pool& where, std::size_t number, shard_call&& operation) {
-  const auto send = [number](const pool& to, shard_call&& x) {
-    call_shard(to, number < to.size() ? number : to.first_running(), std::move(x));
+void send_after_start(tracker_state& where, std::size_t number, shard_call&& operation) {
+  const auto send = [number](const tracker_state& to, shard_call&& x) {
+    call_shard(to, number < to.size() ? number : to.shards().first_running(), std::move(x));
   };
   if (where.start()->is_open()) return send(where, std::move(operation));
   where.start()->hold([to = where.shared_from_this(), held = std::move(operation),
@@ -132,7 +132,7 @@ void send_after_start(pool& where, std::size_t number, shard_call&& operation) {
 
 /// Calls `route` once the shards have started.
 template <class Reply>
-void route_after_start(pool& where, const std::shared_ptr<call_result<Reply>>& result,
+void route_after_start(tracker_state& where, const std::shared_ptr<call_result<Reply>>& result,
                        std::function<void(const tracker_request&, const reply_to<Reply>&)> route) {
   auto send = [request = tracker_request{where.shared_from_this()}, result,
                route = std::move(route)](const caf::error& failure) {
@@ -145,12 +145,12 @@ void route_after_start(pool& where, const std::shared_ptr<call_result<Reply>>& r
   where.start()->hold(std::move(send));
 }
 
-std::size_t named_shard(const pool& where, std::string_view topic) { return where.shard_of(topic); }
-std::size_t named_shard(const pool&, const lease& x) { return x.shard; }
+std::size_t named_shard(const tracker_state& where, std::string_view topic) { return where.shard_of(topic); }
+std::size_t named_shard(const tracker_state&, const lease& x) { return x.shard; }
 
 /// Moves the message to the shards that it concerns.
 template <class Reply, class Message>
-void route_call(pool& where, Message& x, const std::shared_ptr<call_result<Reply>>& result) {
+void route_call(tracker_state& where, Message& x, const std::shared_ptr<call_result<Reply>>& result) {
   if constexpr (detail::names_one_shard<Message>) {
     const auto number = named_shard(where, detail::shard_key(x));
     send_after_start(where, number, make_shard_call(std::move(x), result));
@@ -164,12 +164,12 @@ void route_call(pool& where, Message& x, const std::shared_ptr<call_result<Reply
 
 /// Returns true if the operation will need this thread's shard, although it begins in another actor.
 template <class Message>
-bool will_need_own_shard(const pool* where, const Message& x) {
+bool will_need_own_shard(const tracker_state* where, const Message& x) {
   if constexpr (detail::one_of<Message, sync_msg, resolve_msg>) {
     const auto own = where != nullptr ? actors::own_shard(*where) : std::nullopt;
     if constexpr (std::is_same_v<Message, resolve_msg>)
       return own && std::ranges::any_of(x.who, [&](const pid& who) {
-               return where->shard_of_life(who.replica) == own;
+               return where->shards().shard_of_life(who.replica) == own;
              });
     return own.has_value();
   }
@@ -179,7 +179,7 @@ bool will_need_own_shard(const pool* where, const Message& x) {
 /// Calls `send(pool, result)`, and waits for the result.
 template <class Reply, class Send>
 expected<Reply> ask_by(const tracker& t, Send send, bool needs_own_shard = false) {
-  auto* const where = access::pool_of(t);
+  auto* const where = access::state_of(t);
   if (const auto e = refuses_to_ask(where); e != errc::none) return make_error(e);
   const auto result = std::make_shared<call_result<Reply>>();
   needs_own_shard |= actors::calls_own_shard([&] { send(*where, result); });
@@ -190,7 +190,7 @@ expected<Reply> ask_by(const tracker& t, Send send, bool needs_own_shard = false
 /// For operations whose message does not name their shard.
 template <class Reply, class Message>
 expected<Reply> ask_shard(const tracker& t, std::size_t number, Message x) {
-  return ask_by<Reply>(t, [&](pool& to, const auto& result) {
+  return ask_by<Reply>(t, [&](tracker_state& to, const auto& result) {
     send_after_start(to, number, make_shard_call(std::move(x), result));
   });
 }
@@ -198,7 +198,7 @@ expected<Reply> ask_shard(const tracker& t, std::size_t number, Message x) {
 /// Counts a call that no thread waits for, and returns the result that calls `done`. It does not
 /// depend on the type of the message, so messages with the same reply share its code.
 template <class Reply>
-expected<std::shared_ptr<call_result<Reply>>> begin_async(pool* where, reply_to<Reply>&& done,
+expected<std::shared_ptr<call_result<Reply>>> begin_async(tracker_state* where, reply_to<Reply>&& done,
                                                           bool may_block) {
   if (where == nullptr) return make_error(errc::no_such_tracker);
   if (const auto e = where->ended(); e != errc::none) return make_error(e);
@@ -207,7 +207,7 @@ expected<std::shared_ptr<call_result<Reply>>> begin_async(pool* where, reply_to<
   return std::make_shared<call_result<Reply>>(
       [weak = where->weak_from_this(), complete = std::move(*complete),
        done = std::move(done)](expected<Reply> y) mutable {
-        if (const auto strong = weak.lock()) y = strong->explain(std::move(y));
+        if (const auto strong = weak.lock()) y = strong->stopping().explain(std::move(y));
         complete([done = std::exchange(done, nullptr), y = std::move(y)]() mutable {
           if (done) done(std::move(y));
         });
@@ -215,7 +215,7 @@ expected<std::shared_ptr<call_result<Reply>>> begin_async(pool* where, reply_to<
 }
 
 /// A wait for a future cannot run a virtual cluster, so the future must be ready when it is returned.
-caf::error finish_future(cluster::simulator& simulation, const pool& where, call_progress& call) {
+caf::error finish_future(cluster::simulator& simulation, const tracker_state& where, call_progress& call) {
   if (handler_scope::inside(&where.system()))
     return make_error(errc::would_deadlock, "in a virtual cluster, a handler gets no result "
                                             "through a future: pass a callback to async");
@@ -229,7 +229,7 @@ caf::error finish_future(cluster::simulator& simulation, const pool& where, call
 
 /// Fails the call if a handler has started it and then waits for its future.
 template <class Reply>
-void watch_handler(pool& where, const std::shared_ptr<call_result<Reply>>& result) {
+void watch_handler(tracker_state& where, const std::shared_ptr<call_result<Reply>>& result) {
   if (auto* const simulation = cluster::simulator::current()) {
     if (const auto why = finish_future(*simulation, where, *result)) result->fail(why);
     return;
@@ -244,24 +244,24 @@ void watch_handler(pool& where, const std::shared_ptr<call_result<Reply>>& resul
 
 template <class Reply, class Message>
 expected<Reply> tracker::ask(Message x) const {
-  return ask_by<Reply>(*this, [&x](pool& to, const auto& result) { route_call(to, x, result); },
-                       will_need_own_shard(pool_.get(), x));
+  return ask_by<Reply>(*this, [&x](tracker_state& to, const auto& result) { route_call(to, x, result); },
+                       will_need_own_shard(home_.get(), x));
 }
 
 template <class Reply, class Message>
 expected<void> tracker::submit(Message x, std::function<void(expected<Reply>)> done,
                                bool may_block) const {
   if constexpr (actors::row_of<Message>.is_user_change)
-    if (!done && pool_)
-      done = [weak = pool_->weak_from_this()](const expected<Reply>& reply) {
+    if (!done && home_)
+      done = [weak = home_->weak_from_this()](const expected<Reply>& reply) {
         if (const auto home = weak.lock())
           actors::log_ignored_reply(*home, actors::rejection_in(reply),
                                     "async got an empty callback: pass one that checks the result");
       };
-  auto result = begin_async<Reply>(pool_.get(), std::move(done), may_block);
+  auto result = begin_async<Reply>(home_.get(), std::move(done), may_block);
   if (!result) return std::move(result.error());
-  route_call(*pool_, x, *result);
-  if (!may_block) watch_handler(*pool_, *result);
+  route_call(*home_, x, *result);
+  if (!may_block) watch_handler(*home_, *result);
   return {};
 }
 
@@ -280,7 +280,7 @@ expected<std::size_t> tracker::do_track_many(const caf::actor_addr& who, std::st
                                              std::vector<std::string> keys,
                                              const meta& data) const {
   // In pieces, so that the shard handles other messages in between.
-  const auto piece = pool_ ? static_cast<std::ptrdiff_t>(pool_->options().limits.batch) : 1;
+  const auto piece = home_ ? static_cast<std::ptrdiff_t>(home_->options().limits.batch) : 1;
   std::size_t done = 0;
   for (auto from = keys.begin();;) {
     const auto to = keys.end() - from > piece ? from + piece : keys.end();
@@ -314,7 +314,7 @@ expected<reply_of<Message>> ask_actors(const tracker& from, Message request, mil
   static std::atomic_flag of_real_process;
   auto* const simulation = cluster::simulator::current();
   auto& has_warned = simulation != nullptr ? simulation->has_warned_of_blocking() : of_real_process;
-  if (refuses_to_ask(access::pool_of(from)) == errc::none && compat::is_scheduled_actor()
+  if (refuses_to_ask(access::state_of(from)) == errc::none && compat::is_scheduled_actor()
       && !has_warned.test_and_set())
     notify({notice_level::warning, "warning", errc::would_deadlock, from.node_name(), from.name(),
             "an actor has called the blocking " + name
@@ -324,7 +324,7 @@ expected<reply_of<Message>> ask_actors(const tracker& from, Message request, mil
   request.timeout_ms = static_cast<std::uint64_t>(timeout.count());
   auto reply = ask_by<reply_of<Message>>(
       from.with_timeout(timeout + extra),
-      [&request](pool& to, const auto& result) { route_call(to, request, result); });
+      [&request](tracker_state& to, const auto& result) { route_call(to, request, result); });
   if (reply || code_of(reply.error()) != errc::timed_out) return reply;
   return make_error(errc::outcome_unknown, "no reply has arrived in time");
 }
@@ -369,7 +369,7 @@ expected<renew_reply> tracker::renew(const std::vector<lease>& which,
 
 expected<void> tracker::renew(const lease& which, std::optional<millis> ttl) const {
   const auto x =
-      ask_shard<renew_reply>(*this, pool_ ? pool_->shard_of(which) : 0,
+      ask_shard<renew_reply>(*this, home_ ? home_->shard_of(which) : 0,
                              renew_msg{{which}, ttl ? ms_of(*ttl) : 0});
   if (!x) return x.error();
   if (x->renewed == 0) return make_error(errc::no_such_lease);
@@ -395,36 +395,36 @@ expected<presence> tracker::find(const lease& which) const {
 namespace {
 
 template <class T, class F>
-T read_table(const std::shared_ptr<pool>& where, std::size_t shard, F f) {
+T read_table(const std::shared_ptr<tracker_state>& where, std::size_t shard, F f) {
   if (!where) return {};
-  return where->read(shard,
+  return where->shards().read(shard,
                      [&](const published_shard* x) { return x && x->table ? f(*x->table) : T{}; });
 }
 
 } // namespace
 
 presence_list tracker::list(std::string_view topic) const {
-  return read_table<presence_list>(pool_, shard_of(topic),
+  return read_table<presence_list>(home_, shard_of(topic),
                                    [&](const auto& x) { return x.list(topic); });
 }
 
 presence_list tracker::get_by_key(std::string_view topic, std::string_view key) const {
-  return read_table<presence_list>(pool_, shard_of(topic),
+  return read_table<presence_list>(home_, shard_of(topic),
                                    [&](const auto& x) { return x.get_by_key(topic, key); });
 }
 
 std::size_t tracker::count(std::string_view topic) const {
-  return read_table<std::size_t>(pool_, shard_of(topic),
+  return read_table<std::size_t>(home_, shard_of(topic),
                                  [&](const auto& x) { return x.count(topic); });
 }
 
 std::size_t tracker::count_keys(std::string_view topic) const {
-  return read_table<std::size_t>(pool_, shard_of(topic),
+  return read_table<std::size_t>(home_, shard_of(topic),
                                  [&](const auto& x) { return x.count_keys(topic); });
 }
 
 presence_list tracker::dirty_list(std::string_view topic) const {
-  return read_table<presence_list>(pool_, shard_of(topic),
+  return read_table<presence_list>(home_, shard_of(topic),
                                    [&](const auto& x) { return x.dirty_list(topic); });
 }
 
@@ -447,7 +447,7 @@ void tracker::each_topic(std::string_view first,
   std::vector<names> shards;
   for (std::size_t i = 0; i < pool_size(); ++i) {
     names x;
-    x.table = pool_->read(i, [](const published_shard* y) { return y ? y->table : nullptr; });
+    x.table = home_->shards().read(i, [](const published_shard* y) { return y ? y->table : nullptr; });
     if (x.table) x.all = x.table->topic_names();
     x.at = x.all.lower_bound(first);
     if (x.at != x.all.end()) shards.push_back(std::move(x));
@@ -471,7 +471,7 @@ void tracker::each_topic(std::string_view first,
 namespace {
 
 template <class F>
-std::size_t sum_of_shards(const std::shared_ptr<pool>& where, F f) {
+std::size_t sum_of_shards(const std::shared_ptr<tracker_state>& where, F f) {
   std::size_t sum = 0;
   for (std::size_t i = 0; where && i < where->size(); ++i)
     sum += read_table<std::size_t>(where, i, f);
@@ -481,15 +481,15 @@ std::size_t sum_of_shards(const std::shared_ptr<pool>& where, F f) {
 } // namespace
 
 std::size_t tracker::count_topics() const {
-  return sum_of_shards(pool_, [](const auto& x) { return x.count_topics(); });
+  return sum_of_shards(home_, [](const auto& x) { return x.count_topics(); });
 }
 
 std::size_t tracker::count_presences() const {
-  return sum_of_shards(pool_, [](const auto& x) { return x.count(); });
+  return sum_of_shards(home_, [](const auto& x) { return x.count(); });
 }
 
 bool tracker::is_local(const pid& who) const {
-  return pool_ && who.replica.name == node_name() && pool_->incarnations().contains(who.replica.inc);
+  return home_ && who.replica.name == node_name() && home_->shards().incarnations().contains(who.replica.inc);
 }
 
 // -- state --------------------------------------------------------------------------
@@ -534,7 +534,7 @@ expected<std::vector<story_entry>> tracker::why(std::string_view topic,
 
 namespace {
 
-caf::error refuses_callbacks(const pool* x) {
+caf::error refuses_callbacks(const tracker_state* x) {
   if (const auto e = refuses_to_ask(x); e != errc::none) return make_error(e);
   if (!x->deterministic()) return {};
   return make_error(errc::bad_option, "callbacks need threads, which a deterministic test fixture "
@@ -544,7 +544,7 @@ caf::error refuses_callbacks(const pool* x) {
 } // namespace
 
 expected<std::uint64_t> tracker::do_subscribe(caf::strong_actor_ptr who, selector what) const {
-  if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
+  if (const auto e = refuses_to_ask(home_.get()); e != errc::none) return make_error(e);
   const auto id = next_subscription_key();
   auto x = ask<subscribe_reply>(
       subscribe_msg{std::move(who), what.what, std::move(what.text), id, what.first_and_last});
@@ -558,8 +558,8 @@ expected<void> tracker::unsubscribe(std::uint64_t id) const {
 }
 
 expected<subscription> tracker::subscribe(selector what, subscription_callbacks callbacks) const {
-  if (auto why = refuses_callbacks(pool_.get())) return why;
-  const auto worker = pool_->workers().spawn(pool_->system(), std::move(callbacks), nullptr);
+  if (auto why = refuses_callbacks(home_.get())) return why;
+  const auto worker = home_->workers().spawn(home_->system(), std::move(callbacks), nullptr);
   if (!worker.queue) return make_error(errc::limit_reached, actors::no_callback_thread);
   auto id = do_subscribe(caf::actor_cast<caf::strong_actor_ptr>(worker.actor), std::move(what));
   if (!id) {
@@ -570,13 +570,13 @@ expected<subscription> tracker::subscribe(selector what, subscription_callbacks 
 }
 
 expected<void> tracker::do_observe(const caf::strong_actor_ptr& who) const {
-  if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
-  return pool_->observe(who);
+  if (const auto e = refuses_to_ask(home_.get()); e != errc::none) return make_error(e);
+  return home_->observe(who);
 }
 
 expected<subscription> tracker::observe(event_callback callback) const {
-  if (auto why = refuses_callbacks(pool_.get())) return why;
-  const auto worker = pool_->workers().spawn(pool_->system(), {}, std::move(callback));
+  if (auto why = refuses_callbacks(home_.get())) return why;
+  const auto worker = home_->workers().spawn(home_->system(), {}, std::move(callback));
   if (!worker.queue) return make_error(errc::limit_reached, actors::no_callback_thread);
   if (auto x = do_observe(caf::actor_cast<caf::strong_actor_ptr>(worker.actor)); !x) {
     access::make_subscription(0, worker.queue).cancel();
@@ -589,22 +589,22 @@ expected<subscription> tracker::observe(event_callback callback) const {
 
 namespace {
 
-expected<void> end(const std::shared_ptr<pool>& where, stop_order::kind how, millis timeout) {
+expected<void> end(const std::shared_ptr<tracker_state>& where, stop_order::kind how, millis timeout) {
   if (!where) return make_error(errc::no_such_tracker);
   if (handler_scope::inside(&where->system())) return make_error(errc::would_deadlock);
   const bool is_in_shard = actors::own_shard(*where).has_value();
   // From now on new operations are refused, also those that wait in mailboxes.
-  where->end(errc::shutting_down);
-  where->reject_queued();
+  where->stopping().end(errc::shutting_down);
+  where->stopping().reject_queued();
   const auto until = deadline_after(timeout);
   const auto result = std::make_shared<call_result<void>>();
   // Unlike other calls, this one takes place even if the caller has given up.
   where->stop({how}, ticket<void>{result, errc::shutting_down});
   if (is_in_shard) return actors::runs_later();
-  if (where->deterministic() && where->closed() == errc::none) return blocked_by_fixture();
+  if (where->deterministic() && where->stopping().closed() == errc::none) return blocked_by_fixture();
   // Whatever the reply is, the tracker has ended when all shards have.
-  (void)result->wait_until(until, [&] { return where->closed(); });
-  while (where->closed() == errc::none) {
+  (void)result->wait_until(until, [&] { return where->stopping().closed(); });
+  while (where->stopping().closed() == errc::none) {
     if (cluster::steady_time() >= until)
       return make_error(errc::timed_out,
                         "a handler has not returned yet, so its shard still runs: call stop again");
@@ -629,11 +629,11 @@ expected<void> tracker::drain(millis lease) const {
 }
 
 expected<void> tracker::graceful_permdown() const {
-  return end(pool_, stop_order::kind::permdown, timeout_);
+  return end(home_, stop_order::kind::permdown, timeout_);
 }
 
 expected<void> tracker::stop() const {
-  return end(pool_, stop_order::kind::graceful, timeout_);
+  return end(home_, stop_order::kind::graceful, timeout_);
 }
 
 // -- values that stop what they name --------------------------------------------------
@@ -665,10 +665,10 @@ scoped_tracker::~scoped_tracker() {
 
 scoped_node::~scoped_node() {
   if (!value_) return;
-  for (auto& x : actors::access::state_of(value_)->running_pools())
+  for (auto& x : actors::access::state_of(value_)->running_trackers())
     end(actors::access::make_tracker(std::move(x)));
   // A tracker that has closed by itself may still wait for destructors.
-  for (const auto& x : actors::access::state_of(value_)->all_pools()) {
+  for (const auto& x : actors::access::state_of(value_)->all_trackers()) {
     const auto wait = [&x] {
       return actors::finish_destructors(x->system(), x.get(), deadline_after(millis{5000}));
     };

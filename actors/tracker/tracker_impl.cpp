@@ -7,6 +7,7 @@
 #include "actors/messages/unread_options.hpp"
 #include "actors/node/node_keeper.hpp"
 #include "actors/shard/handler_host.hpp"
+#include "actors/state/tracker_registry.hpp"
 #include "actors/tracker/reader.hpp"
 #include "actors/tracker/router.hpp"
 #include "actors/tracker/supervisor.hpp"
@@ -69,8 +70,10 @@ caf::error name_is_taken(const caf::actor_system& system, const std::string& nam
 }
 
 /// Checks the spec, and reserves the name.
-expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const tracker_spec& spec,
-                                          const cluster_node& node, const pool::setup& how) {
+expected<std::shared_ptr<tracker_state>> make_state(caf::actor_system& system,
+                                                    const tracker_spec& spec,
+                                                    const cluster_node& node,
+                                                    const tracker_state::setup& how) {
   if (auto wrong = check_can_start(system)) return wrong;
   const auto& options = spec.options;
   const auto& single_shard = how.only_shard;
@@ -82,7 +85,7 @@ expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const track
   if (host)
     if (auto wrong = check_node(system, options, *host)) return wrong;
   if (auto wrong = check_journal_file(options.journal_file)) return wrong;
-  auto result = std::make_shared<pool>(system, spec, node, how);
+  auto result = std::make_shared<tracker_state>(system, spec, node, how);
   warn_of_unread_options(system.config(), options, result->node_name());
   if (!host) {
     if (registry::add(result) != errc::none) return name_is_taken(system, options.name);
@@ -92,21 +95,23 @@ expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const track
   const std::lock_guard guard{host->mutex};
   if (const auto& why = host->stopping) return make_error(why.code, why.message);
   if (registry::add(result) != errc::none) return name_is_taken(system, options.name);
-  std::erase_if(host->pools, [](const auto& other) { return other.expired(); });
-  host->pools.push_back(result);
+  std::erase_if(host->trackers, [](const auto& other) { return other.expired(); });
+  host->trackers.push_back(result);
   return result;
 }
 
-reader_actor spawn_reader(const std::shared_ptr<pool>& home) {
+reader_actor spawn_reader(const std::shared_ptr<tracker_state>& home) {
   const compat::caller_thread caller;
   return caf::actor_cast<reader_actor>(home->system().spawn<reader>(home));
 }
 
-expected<std::shared_ptr<pool>> spawn_and_wait(caf::actor_system& system, const tracker_spec& spec,
-                                               const cluster_node& node, const pool::setup& how) {
+expected<std::shared_ptr<tracker_state>> spawn_and_wait(caf::actor_system& system,
+                                                        const tracker_spec& spec,
+                                                        const cluster_node& node,
+                                                        const tracker_state::setup& how) {
   if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
   auto postponed_end = cluster::postpone_system_end(system);
-  auto shards = make_pool(system, spec, node, how);
+  auto shards = make_state(system, spec, node, how);
   if (!shards) return shards;
   const compat::caller_thread caller;
   const auto actor = system.spawn<tracker_impl>(*shards);
@@ -135,8 +140,8 @@ tracker_impl::any_node::any_node(const node_actor& node) : any_node() {
 
 tracker_impl::tracker_impl(caf::actor_config& cfg, const tracker_spec& spec, const any_node& node)
     : hosting_actor(cfg, true) {
-  take_pool(node.node_ ? make_pool(home_system(), spec, *node.node_, {true, {}, spawn_reader})
-                       : node.node_.error());
+  take_state(node.node_ ? make_state(home_system(), spec, *node.node_, {true, {}, spawn_reader})
+                        : node.node_.error());
   const auto its_node = node.node_ ? *node.node_ : cluster_node{};
   start_->wait([host = std::weak_ptr{access::state_of(its_node)}, node_name = its_node.name(),
                 tracker = spec.options.name](const caf::error& failure) {
@@ -153,12 +158,12 @@ tracker_impl::tracker_impl(caf::actor_config& cfg, handler_factory handler, trac
                            const any_node& node)
     : tracker_impl(cfg, tracker_spec{std::move(handler), std::move(options)}, node) {}
 
-tracker_impl::tracker_impl(caf::actor_config& cfg, std::shared_ptr<actors::pool> shards)
+tracker_impl::tracker_impl(caf::actor_config& cfg, std::shared_ptr<actors::tracker_state> shards)
     : hosting_actor(cfg, false) {
-  take_pool(std::move(shards));
+  take_state(std::move(shards));
 }
 
-void tracker_impl::take_pool(expected<std::shared_ptr<actors::pool>> shards) {
+void tracker_impl::take_state(expected<std::shared_ptr<actors::tracker_state>> shards) {
   if (!shards) {
     start_ = std::make_shared<start_gate>();
     start_->finish(shards.error());
@@ -248,7 +253,7 @@ expected<shard_actor> spawn_shard(caf::actor_system& system, const tracker_spec&
   const auto shards = spawn_and_wait(system, spec, node, {false, number});
   if (!shards) return shards.error();
   auto why = errc::none;
-  if (const auto handle = (*shards)->handle(number, why)) return shard_actor{handle};
+  if (const auto handle = (*shards)->shards().handle(number, why)) return shard_actor{handle};
   return make_error(why); // Its handler has stopped it already.
 }
 

@@ -92,7 +92,7 @@ public:
   tracker_impl(caf::actor_config& cfg, handler_factory handler, tracker_options options,
                const any_node& node = {});
   /// For `start_tracker`, whose trackers run until they are stopped.
-  tracker_impl(caf::actor_config& cfg, std::shared_ptr<actors::pool> shards);
+  tracker_impl(caf::actor_config& cfg, std::shared_ptr<actors::tracker_state> shards);
   ~tracker_impl() override;
 
   const char* name() const override;
@@ -102,11 +102,11 @@ public:
 private:
   friend class actors::supervisor;
   friend expected<tracker> find_tracker(const tracker_actor& handle);
-  void take_pool(expected<std::shared_ptr<actors::pool>> shards);
+  void take_state(expected<std::shared_ptr<actors::tracker_state>> shards);
 
-  // Any thread may read these two. The supervisor releases the pool when the actor exits.
+  // Any thread may read these two. The supervisor releases the state when the actor exits.
   std::shared_ptr<actors::start_gate> start_;
-  std::weak_ptr<actors::pool> shards_;
+  std::weak_ptr<actors::tracker_state> shards_;
 };
 
 /// Spawn it to get a `node_actor`. A node exits after its trackers.

@@ -55,7 +55,7 @@
 namespace rollcall {
 
 namespace actors {
-class pool;
+class tracker_state;
 struct access;
 } // namespace actors
 
@@ -90,7 +90,7 @@ warn_of_missing_handlers() {}
 class tracker {
 public:
   tracker() = default; ///< no tracker: operations answer no_such_tracker
-  explicit operator bool() const noexcept { return pool_ != nullptr; }
+  explicit operator bool() const noexcept { return home_ != nullptr; }
 
   const std::string& name() const noexcept;
   const std::string& node_name() const noexcept;
@@ -390,7 +390,7 @@ public:
 
 private:
   friend struct actors::access;
-  explicit tracker(std::shared_ptr<actors::pool>);
+  explicit tracker(std::shared_ptr<actors::tracker_state>);
 
   shard_actor route(std::size_t shard) const;
   shard_actor route(std::string_view topic) const { return route(shard_of(topic)); }
@@ -412,7 +412,7 @@ private:
   expected<ask_all_reply> do_ask_all(ask_all_msg) const;
   expected<void> do_observe(const caf::strong_actor_ptr&) const;
 
-  std::shared_ptr<actors::pool> pool_;
+  std::shared_ptr<actors::tracker_state> home_;
   millis timeout_{5000};
 };
 

@@ -64,7 +64,7 @@ void resolver::resolve(const resolve_msg& call, const reply_to<resolve_reply>& r
     resolve_part* part = nullptr;
     if (who.replica.name != shard_.tracker.node_name())
       part = &by_node[who.replica.name];
-    else if (const auto number = shard_.tracker.shard_of_life(who.replica);
+    else if (const auto number = shard_.tracker.shards().shard_of_life(who.replica);
              number < shard_.tracker.size())
       part = &by_shard[number];
     if (part == nullptr) continue;
@@ -85,7 +85,7 @@ void resolver::resolve(const resolve_msg& call, const reply_to<resolve_reply>& r
     auto why = errc::none;
     if (number == shard_.number)
       all->add(part.positions, find_actors(part.who));
-    else if (const auto other = shard_.tracker.handle(number, why))
+    else if (const auto other = shard_.tracker.shards().handle(number, why))
       shard_.requests.send<cluster::resolved>(other, cluster::find_actors{part.who}, part.bytes(),
                                               add_later(part));
     else

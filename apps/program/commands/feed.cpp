@@ -1,7 +1,7 @@
 #include "program/commands/feed.hpp"
 
 #include "actors/messages/access.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "actors/subscriptions/combined_diff.hpp"
 #include "json/names.hpp"
 #include "json/writer.hpp"
@@ -70,7 +70,7 @@ subscription_callbacks feed::callbacks(const std::shared_ptr<feed>& self) {
 
 bool feed::answer(const arguments& to, const subscription& from,
                   std::chrono::milliseconds timeout) {
-  const auto claims = actors::access::pool_of(tracker_)->subscriptions().find({}, from.id());
+  const auto claims = actors::access::state_of(tracker_)->subscriptions().find({}, from.id());
   std::unique_lock lock(mutex_);
   if (claims && !claims->empty()) claim_ = claims->front();
   const bool all = complete_.wait_for(lock, timeout, [this] {

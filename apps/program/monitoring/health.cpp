@@ -2,7 +2,7 @@
 
 #include "actors/messages/access.hpp"
 #include "actors/state/node_state.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "cluster/caf/tls.hpp"
 #include "program/commands/answers.hpp"
 #include "program/monitoring/process_figures.hpp"
@@ -29,7 +29,7 @@ http_answer failed(const caf::error& why) {
 
 /// Returns how many changes are missing in the journal file of the tracker.
 std::uint64_t lost_records(const tracker& t) {
-  const auto* file = actors::access::pool_of(t)->journal();
+  const auto* file = actors::access::state_of(t)->journal();
   return file == nullptr ? 0 : file->lost();
 }
 

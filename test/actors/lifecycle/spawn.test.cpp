@@ -2,7 +2,7 @@
 #include "actors/messages/access.hpp"
 #include "actors/messages/start_gate.hpp"
 #include "actors/state/node_state.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <caf/actor_registry.hpp>
@@ -305,7 +305,7 @@ TEST_CASE("a tracker whose start hangs refuses operations beyond a limit, and ke
   const auto early = rollcall::find_tracker(lobby)->with_timeout(rollcall::millis{patience});
   // Waiters of the test take the place of most operations, because they are cheaper.
   std::atomic<std::size_t> released{0};
-  auto& gate = *rollcall::actors::access::pool_of(early)->start();
+  auto& gate = *rollcall::actors::access::state_of(early)->start();
   std::size_t added = 0;
   auto first = early.async(device);
   for (bool full = false; !full; ++added)

@@ -1,7 +1,7 @@
 // Each of rollcall's actors dies in turn. actors/README.md says who notices that.
 #include "actors/messages/access.hpp"
 #include "actors/state/node_state.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "test/system/application_code/scene.hpp"
 
 namespace application_code {
@@ -104,7 +104,7 @@ TEST_CASE("a reader that dies is restarted for the next client") {
 
 TEST_CASE("the death of a subscription's actor is logged") {
   scene at;
-  auto& workers = actors::access::pool_of(at.a.lobby)->workers();
+  auto& workers = actors::access::state_of(at.a.lobby)->workers();
   crash(workers.spawn(at.a.system, {}, nullptr).actor);
   CHECK(eventually([&] { return at.log.has("callback_failed", "subscribe again"); }));
   at.judge();

@@ -1,6 +1,6 @@
 // What one actor or handler does with a tracker concerns nobody else.
 #include "actors/messages/access.hpp"
-#include "actors/state/pool.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "rollcall/testing.hpp"
 #include "test/system/application_code/scene.hpp"
 
@@ -30,7 +30,7 @@ TEST_CASE("an actor that has left a tracker outlives it, although it has not rea
   compat::anon_send(actor, std::string{"move"});
   REQUIRE(eventually([&] { return has_left.load(); }));
   std::atomic<bool> has_told_dependents{false};
-  actors::access::pool_of(old)->down().wait(
+  actors::access::state_of(old)->down().wait(
       [&](const auto& /*why*/) { has_told_dependents = true; });
   CHECK(old.stop());
   CHECK(eventually([&] { return has_told_dependents.load(); }));

@@ -1,0 +1,63 @@
+#include "actors/state/shard_directory.hpp"
+
+#include <utility>
+
+namespace rollcall::actors {
+
+shard_directory::shard_directory(std::size_t size, const stop_state& stopping)
+    : stopping_(stopping), incarnations_(size), slots_(size) {
+  for (auto& one : slots_) one.start.finish({}); // The tracker's own gate holds requests at first.
+}
+
+void shard_directory::publish(std::size_t shard, published_shard x) {
+  auto next = std::make_unique<const published_shard>(std::move(x));
+  crdt::read_mostly<published_shard>::values former; // freed without the lock
+  std::unique_lock lock{publishing_};
+  former = slots_[shard].face.replace(gate_, std::move(next));
+  lock.unlock();
+  slots_[shard].start.finish({});
+}
+
+void shard_directory::hold_requests(std::size_t shard, const caf::actor_addr& who) {
+  const std::lock_guard guard{publishing_}; // A successor is published before or after all this.
+  const auto is_current = [&](const published_shard* x) { return x && x->handle == who; };
+  if (stopping_.ended() == errc::none && read(shard, is_current)) slots_[shard].start.restart();
+}
+
+expected<inner_shard> shard_directory::find_shard(std::size_t shard) const {
+  auto why = errc::none;
+  if (auto found = handle(shard, why)) return found;
+  return make_error(why);
+}
+
+inner_shard shard_directory::handle(std::size_t shard, errc& why) const {
+  return read(shard, [&](const published_shard* x) {
+    if (x == nullptr || !x->handle) {
+      const auto all = stopping_.ended();
+      why = all != errc::none ? all : x != nullptr ? x->why : errc::shutting_down;
+      return inner_shard{};
+    }
+    return x->handle;
+  });
+}
+
+std::size_t shard_directory::first_running() const {
+  auto why = errc::none;
+  for (std::size_t i = 0; i < slots_.size(); ++i)
+    if (handle(i, why)) return i;
+  return 0;
+}
+
+void shard_directory::set_life(std::size_t shard, const replica_id& x) {
+  const std::lock_guard guard{lives_};
+  slots_[shard].life = x;
+}
+
+std::size_t shard_directory::shard_of_life(const replica_id& x) const {
+  const std::lock_guard guard{lives_};
+  for (std::size_t i = 0; i < slots_.size(); ++i)
+    if (slots_[i].life == x) return i;
+  return slots_.size();
+}
+
+} // namespace rollcall::actors
