@@ -19,11 +19,14 @@ inline caf::message_id new_repeatable_id(caf::local_actor& self) {
   return caf::message_id{plain.integer_value() | repeatable_bit};
 }
 
+/// Only `own_presence` sends such requests.
+inline bool is_repeatable(caf::message_id request) noexcept {
+  return (request.integer_value() & (compat::numbered | repeatable_bit)) == repeatable_bit;
+}
+
 /// Returns the error for a request that a busy or starting receiver rejects.
 inline caf::error temporary_refusal(caf::message_id request, const caf::error& why) {
-  const bool is_repeatable =
-      (request.integer_value() & (compat::numbered | repeatable_bit)) == repeatable_bit;
-  if (!is_repeatable || code_of(why) != errc::limit_reached) return why;
+  if (!is_repeatable(request) || code_of(why) != errc::limit_reached) return why;
   return make_error(errc::not_delivered, text_of(why));
 }
 

@@ -239,7 +239,7 @@ void shard::begin(work_kind kind, cluster::instant now) {
   if (current_sender().get() != ctrl()) cluster::library_turn::hold_sender(current_sender());
   if (memory_->subscriptions.has_followers()) subscribers_.tell_time();
   batch_.before_message(kind);
-  followers_batch().before_message(current_sender());
+  followers_batch().before_message(current_sender(), current_mailbox_element()->mid);
   const auto verdict = shedder_.count_departure(kind, now);
   if (verdict.send_probe) send_to_self(std::nullopt, {task::probe});
   if (verdict.log_overload)

@@ -3,6 +3,7 @@
 
 #include "actors/messages/call.hpp"
 #include "actors/messages/operations.hpp"
+#include "actors/messages/repeatable_request.hpp"
 #include "actors/subscriptions/follower_feed.hpp"
 
 #include <chrono>
@@ -40,8 +41,9 @@ public:
 
   /// The diffs from now on count as sent at this running time.
   void set_time(cluster::instant now) noexcept { now_ = now; }
-  void before_message(const caf::strong_actor_ptr& sender) noexcept {
-    caller_ = sender ? sender->id() : unknown_caller;
+  /// An `own_presence` keeps its replies to itself, so they need no place among its actor's diffs.
+  void before_message(const caf::strong_actor_ptr& sender, caf::message_id id = {}) noexcept {
+    caller_ = sender && !is_repeatable(id) ? sender->id() : unknown_caller;
   }
   /// The sender of the current message. CAF 0.17 forgets it when it makes a promise.
   std::uint64_t caller() const noexcept { return caller_; }
