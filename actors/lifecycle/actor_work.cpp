@@ -3,7 +3,6 @@
 #include "actors/callbacks/notices.hpp"
 #include "actors/messages/type_registration.hpp"
 #include "cluster/runtime/own_threads.hpp"
-#include "cluster/runtime/pending_releases.hpp"
 #include "cluster/runtime/system_end.hpp"
 
 #include <caf/actor_registry.hpp>
@@ -86,24 +85,6 @@ void actor_work::step(lifecycle::event event) {
 /// The actor keeps handling messages, since a callback may wait for it.
 void actor_work::check_callbacks_later() {
   run_after(std::chrono::milliseconds{2}, [this] { check_callbacks(); });
-}
-
-/// A tracker waits for them as long as for a handler, since a program may then free what they use.
-/// A node's endpoint has waited for a limited time. The node waits for the rest only if the system
-/// ends, because CAF keeps its workers until the node has exited.
-bool actor_work::waits_for_destructors() {
-  auto& system = actor_.home_system();
-  const bool system_ends = order_.how == stop_order::kind::system_end;
-  if (release_owner() == nullptr && !system_ends) return false;
-  // A virtual cluster that ends runs all jobs, but no timers.
-  if (system_ends && cluster::simulator::of(system) != nullptr) return false;
-  return cluster::pending_releases::expedite(system, release_owner());
-}
-
-/// The actor keeps handling messages, since a destructor may wait for it.
-void actor_work::finish_release() {
-  if (!waits_for_destructors()) return step(lifecycle::event::released);
-  run_after(std::chrono::milliseconds{2}, [this] { finish_release(); });
 }
 
 void actor_work::check_callbacks() {

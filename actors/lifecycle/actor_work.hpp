@@ -60,8 +60,6 @@ public:
 protected:
   bool is_stopping() const noexcept { return life_.current() >= lifecycle::phase::stopping; }
   void step(lifecycle::event);
-  /// Leads to the event `released`, once the destructors of the released actors have run.
-  void finish_release();
   /// Requires `is_stopping`.
   const stop_order& order() const noexcept { return order_; }
 
@@ -69,17 +67,14 @@ private:
   virtual void publish_handle() = 0;
   /// Must lead to the event `children_exited`.
   virtual void stop_children() = 0;
-  /// Must lead to a call of `finish_release`.
+  /// Must lead to the event `released`.
   virtual void release() = 0;
-  /// See `pending_releases`.
-  virtual const void* release_owner() const { return nullptr; }
   virtual bool callbacks_are_idle() = 0;
   /// Drops what is left. Only an exception or a test fixture ends the actor before `release`.
   virtual void abandon() = 0;
   /// Returns true while a `tracker` or `cluster_node` of the program refers to it.
   virtual bool has_value() const = 0;
 
-  bool waits_for_destructors();
   void check_callbacks();
   void check_callbacks_later();
   void check_if_forgotten(int times_in_a_row);

@@ -88,11 +88,13 @@ typename Handle::behavior_type hosting_actor<Handle>::make_behavior() {
     return Handle::behavior_type::make_empty_behavior();
   }
   compat::set_exit_handler(this, [this](const caf::exit_msg& exit) {
+    cluster::library_turn::hold_sender(this->current_sender());
     if (exit.reason) stop_on_exit(*host_->work, exit);
   });
   cluster::ignore_down_messages(*this);
   // CAF's own handler would end the actor at once, and the peers would not learn of it.
   compat::set_error_handler(this, [this](const caf::error& error) {
+    cluster::library_turn::hold_sender(this->current_sender());
     actors::notify({notice_level::warning,
                     "message_lost",
                     errc::none,
@@ -109,10 +111,12 @@ typename Handle::behavior_type hosting_actor<Handle>::make_behavior() {
 template <class Handle>
 void hosting_actor<Handle>::on_exit() {
   if (host_->work) host_->work->exited();
+  cluster::library_turn::hold_unread_senders(*this);
 }
 
 template <class Handle>
 void hosting_actor<Handle>::on_cleanup(const caf::error& reason) {
+  cluster::library_turn::hold_unread_senders(*this);
   base::on_cleanup(reason);
   if (!host_->is_too_late) host_->placement.leave();
 }

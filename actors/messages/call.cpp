@@ -51,14 +51,6 @@ void post(const caf::actor& receiver, std::function<void()> run, work_kind kind)
   compat::anon_send(receiver, call_msg{std::move(run), kind});
 }
 
-expected<void> finish_destructors(const caf::actor_system& system, const void* owner,
-                                  std::chrono::steady_clock::time_point deadline) {
-  if (cluster::library_turn::current() != nullptr
-      || cluster::pending_releases::finish(system, owner, deadline))
-    return {};
-  return make_error(errc::timed_out, "a destructor has not returned yet: call stop again");
-}
-
 expected<void> wait_for_start(start_gate& start, std::chrono::steady_clock::time_point deadline) {
   const auto result = std::make_shared<call_result<void>>();
   start.wait([result](const caf::error& failure) {

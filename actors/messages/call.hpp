@@ -32,6 +32,14 @@ namespace rollcall::actors {
 template <class T>
 using reply_to = std::function<void(expected<T>)>;
 
+/// The caller may be gone, and then the replying thread drops the handles in the reply.
+template <class T>
+void hold_handles([[maybe_unused]] const expected<T>& reply) {
+  if constexpr (std::is_same_v<T, resolve_reply>)
+    if (reply)
+      for (const auto& one : reply->actors) cluster::library_turn::hold(one.handle);
+}
+
 // -- a thread that waits ---------------------------------------------------------------
 
 /// Calls `run` inside the receiving actor: see `run_in`.
@@ -86,6 +94,7 @@ public:
   explicit call_result(reply_to<T> done) : done_(std::move(done)) {}
 
   [[gnu::noinline]] void set(expected<T>&& x) {
+    hold_handles(x);
     std::unique_lock lock{mutex_};
     if (std::exchange(is_set_, true)) return;
     const auto done = std::exchange(done_, nullptr);
@@ -185,16 +194,13 @@ std::shared_ptr<T> share_with_users(std::shared_ptr<T> object, std::weak_ptr<T>&
   return result;
 }
 
-/// Ends a blocking `stop`: see `pending_releases`. It does nothing in one of our own actors.
-expected<void> finish_destructors(const caf::actor_system&, const void* owner,
-                                  std::chrono::steady_clock::time_point deadline);
-
 expected<void> wait_for_start(start_gate&, std::chrono::steady_clock::time_point deadline);
 
 // -- the sender of a message -----------------------------------------------------------
 
 template <class Promise, class T>
 void deliver_result(Promise& to, expected<T> x) {
+  hold_handles(x);
   if (!x)
     to.deliver(caf::error{std::move(x.error())});
   else if constexpr (std::is_void_v<T>)

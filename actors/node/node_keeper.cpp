@@ -60,10 +60,16 @@ node_keeper::node_keeper(node_impl& self, std::shared_ptr<node_state> node,
         handle_endpoint_exit(actor, reason);
       }) {}
 
+cluster::held_actor node_keeper::hold_sender() const {
+  cluster::library_turn::hold_sender(self_.current_sender());
+  return self_.current_sender();
+}
+
 caf::behavior node_keeper::make_behavior() {
   compat::set_down_handler(&self_, on_down_);
   // CAF's own handler would print the message, and so call the application's `inspect`.
   compat::set_default_handler(&self_, [this](caf::message content) {
+    const auto sender = hold_sender();
     const auto element = compat::take_over(*self_.current_mailbox_element(), std::move(content));
     notify({notice_level::warning, "unexpected_message", errc::none, node_->name, "",
             "the node has ignored a message that is not in its interface: check its receiver"});
@@ -74,16 +80,19 @@ caf::behavior node_keeper::make_behavior() {
       [this](const cluster::endpoint_event& message) { forward_event(message.event); },
       [](const call_msg& call) { call.run(); },
       [this, stopped](const stop_msg&) -> caf::result<void> {
+        const auto sender = hold_sender();
         auto promise = compat::make_promise<void>(&self_);
-        stop({}, deliver_to<void>(promise, stopped));
+        stop({}, deliver_to<void>(promise, stopped, sender));
         return promise;
       },
       [this](const observe_msg& request) {
-        return result_of(add_observer(request.who ? request.who : self_.current_sender()));
+        const auto sender = hold_sender();
+        return result_of(add_observer(request.who ? request.who : sender.get()));
       },
       [this, stopped](const find_reader_msg& query) -> caf::result<reader_reply> {
+        const auto sender = hold_sender();
         auto promise = compat::make_promise<reader_reply>(&self_);
-        find_reader(query, deliver_to<reader_reply>(promise, stopped));
+        find_reader(query, deliver_to<reader_reply>(promise, stopped, sender));
         return promise;
       },
   };
@@ -203,7 +212,7 @@ void node_keeper::find_reader(const find_reader_msg& query, const reply_to<reade
       cluster::resolve_remote{query.tracker, query.node, {reader_number}},
       [found, reply](const expected<cluster::resolved>& result) {
         if (!result) return reply(result.error());
-        found(caf::actor_cast<reader_actor>(result->handles.at(0)));
+        found(caf::actor_cast<reader_actor>(result->handles.at(0).get()));
       });
 }
 
@@ -334,7 +343,7 @@ void node_keeper::release() {
 
 void node_keeper::finish() {
   node_->end();
-  finish_release();
+  step(lifecycle::event::released);
 }
 
 void node_keeper::abandon() {

@@ -60,6 +60,7 @@ private:
   void abandon() override;
   bool has_value() const override { return node_->has_value(); }
 
+  cluster::held_actor hold_sender() const;
   void watch();
   void measure_link(const caf::node_id& peer);
   void handle_queue_length(const caf::node_id& peer, std::size_t bytes);

@@ -18,7 +18,7 @@ inline std::optional<std::size_t> own_shard(const tracker_state& home) {
   for (std::size_t i = 0; turn != nullptr && i < home.size(); ++i) {
     auto why = errc::none;
     const auto shard = home.shards().handle(i, why);
-    if (shard && caf::actor_cast<caf::abstract_actor*>(shard) == &turn->actor()) return i;
+    if (shard && turn->executes(caf::actor_cast<caf::abstract_actor*>(shard))) return i;
   }
   return std::nullopt;
 }

@@ -9,8 +9,8 @@ void send_exit_message(const caf::actor_addr& receiver, caf::exit_msg exit) {
   if (!exit.reason) exit.reason = make_error(errc::shutting_down);
   if (compat::is_caf_error(exit.reason, caf::exit_reason::kill))
     exit.reason = make_error(errc::shutting_down, "the tracker's actor was killed");
-  if (const auto actor = caf::actor_cast<caf::actor>(receiver))
-    compat::anon_send(actor, std::move(exit));
+  if (const auto actor = cluster::held_actor::of(receiver))
+    compat::anon_send(caf::actor_cast<caf::actor>(actor.get()), std::move(exit));
 }
 
 std::shared_ptr<tracker_state> dependents::running_tracker() const {
@@ -38,14 +38,14 @@ void dependents::remove(const caf::actor_addr& who, bool presences_left) {
 }
 
 void dependents::remove_at_exit(const caf::actor_addr& who) {
-  const auto actor = caf::actor_cast<caf::actor>(who);
+  const auto actor = cluster::held_actor::of(who);
   std::unique_lock lock{mutex_};
   const auto found = entries_.find(key_of(who));
   if (found == entries_.end()) return;
   const bool stays_already = std::exchange(found->second.stays_until_exit, true);
   lock.unlock();
   if (!actor || stays_already) return remove(who);
-  actor->attach_functor([all = shared_from_this(), who] { all->remove(who); });
+  actor->get()->attach_functor([all = shared_from_this(), who] { all->remove(who); });
 }
 
 std::shared_ptr<presence_driver> dependents::share(const caf::actor_addr& who,

@@ -61,7 +61,7 @@ void enqueue_at(const caf::strong_actor_ptr& from, const caf::strong_actor_ptr& 
 } // namespace
 
 reader::reader(caf::actor_config& cfg, const std::shared_ptr<tracker_state>& shards)
-    : on_own_threads(cfg, shards.get()),
+    : on_own_threads(cfg),
       home_(shards),
       ids_(std::make_shared<subscription_ids>(shards->node_name(), shards->name())) {}
 
@@ -115,7 +115,9 @@ compat::enqueued reader::receive_later(caf::mailbox_element_ptr element, Receive
   struct unread_message {
     caf::mailbox_element_ptr element;
     ~unread_message() {
-      if (element) compat::reject(*element, make_error(errc::shutting_down));
+      if (!element) return;
+      cluster::library_turn::hold(element->sender);
+      compat::reject(*element, make_error(errc::shutting_down));
     }
   };
   const auto unread = std::make_shared<unread_message>();

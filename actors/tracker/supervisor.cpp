@@ -223,7 +223,7 @@ void supervisor::release() {
     x.memory->subscriptions = {};
   }
   home_->start()->finish(order().reason);
-  finish_release();
+  step(lifecycle::event::released);
 }
 
 bool supervisor::callbacks_are_idle() {
@@ -250,6 +250,7 @@ caf::behavior supervisor::make_behavior() {
   compat::set_down_handler(&self_, on_down_);
   // Operations come through the mailbox only in a test fixture, so that a test can expect them.
   compat::set_default_handler(&self_, [this](caf::message content) {
+    cluster::library_turn::hold_sender(self_.current_sender());
     auto element = compat::take_over(*self_.current_mailbox_element(), std::move(content));
     if (!home_) return compat::reject(*element, make_error(errc::shutting_down));
     if (const auto route = find_route(*element)) {

@@ -55,7 +55,6 @@ private:
   void publish_handle() override;
   void stop_children() override;
   void release() override;
-  const void* release_owner() const override { return home_.get(); }
   bool callbacks_are_idle() override;
   void abandon() override;
   bool has_value() const override { return home_->only_shard() || home_->has_value(); }

@@ -613,7 +613,7 @@ expected<void> end(const std::shared_ptr<tracker_state>& where, stop_order::kind
   where->workers().close();
   if (!where->workers().wait_idle(until) || !where->calls().wait_for_all(until))
     return make_error(errc::timed_out, "a callback has not returned yet: call stop again");
-  return actors::finish_destructors(where->system(), where.get(), until);
+  return {};
 }
 
 } // namespace
@@ -667,13 +667,6 @@ scoped_node::~scoped_node() {
   if (!value_) return;
   for (auto& x : actors::access::state_of(value_)->running_trackers())
     end(actors::access::make_tracker(std::move(x)));
-  // A tracker that has closed by itself may still wait for destructors.
-  for (const auto& x : actors::access::state_of(value_)->all_trackers()) {
-    const auto wait = [&x] {
-      return actors::finish_destructors(x->system(), x.get(), deadline_after(millis{5000}));
-    };
-    insist(wait, value_.name(), x->name());
-  }
   insist([this] { return value_.stop(); }, value_.name(), {});
 }
 

@@ -200,6 +200,7 @@ compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat:
   start_->hold([this, deliver, alive = caf::strong_actor_ptr{ctrl()},
                 held = std::make_shared<caf::mailbox_element_ptr>(std::move(element))](
                    const caf::error& failure) {
+    cluster::library_turn::hold((*held)->sender);
     if (!failure)
       deliver(std::move(*held), nullptr);
     else if ((*held)->mid.is_request())

@@ -219,26 +219,10 @@ cluster_stats endpoint::stats() const {
 void endpoint::stop(caf::response_promise promise) {
   const bool is_first = stopping_.empty();
   stopping_.push_back(std::move(promise));
-  has_stop_timer_ = false;
   if (!is_first) return stop_unless_replies_wait();
   stop_deadline_ = steady_time() + reply_grace;
-  const auto flushed = [this] {
-    has_flushed_broker_ = true;
-    stop_unless_replies_wait();
-  };
-  compat::request(this, setup_.broker, reply_grace, caf::flush_atom_v)
-      .then(flushed, [flushed](caf::error& /*why*/) { flushed(); });
   stop_unless_replies_wait();
   send_after(reply_grace + 1ms, caf::actor{this}, caf::make_message(stop_endpoint{}));
-}
-
-/// The destructor of an actor that a link has held last may send its own last message to a peer.
-bool endpoint::waits_for_destructors() {
-  if (!has_flushed_broker_) return true;
-  if (!pending_releases::expedite(system(), nullptr)) return false;
-  if (!std::exchange(has_stop_timer_, true))
-    send_after(2ms, caf::actor{this}, caf::make_message(stop_endpoint{}));
-  return true;
 }
 
 /// Sending all replies at once could exceed `max_write_queue`, which would end the link.
@@ -248,7 +232,6 @@ void endpoint::stop_unless_replies_wait() {
   if (steady_time() < stop_deadline_ && byes_.is_waiting(now())) return;
   const auto has_replies = [](const auto& x) { return x.second.dispatches.has_replies(); };
   if (steady_time() < stop_deadline_ && std::ranges::any_of(remotes_, has_replies)) return;
-  if (steady_time() < stop_deadline_ && waits_for_destructors()) return;
   for (auto& [channel, peer] : remotes_) send_replies(peer, instant::max()); // The rest expires.
   stopped_ = true;
   ++generation_;

@@ -78,7 +78,6 @@ private:
   void begin(const endpoint_listens&);
   void stop(caf::response_promise);
   void stop_unless_replies_wait();
-  bool waits_for_destructors();
   void finish_once_closed();
   void finish();
   void on_down(const caf::actor_addr&, const caf::error&);
@@ -180,14 +179,12 @@ private:
   std::vector<caf::actor> observers_;
   std::vector<cluster_event> early_events_; ///< for the first observer, which comes a moment late
   std::optional<cluster_event> fatal_;
-  /// A stop waits this long for queued replies, unconfirmed byes and released destructors.
+  /// A stop waits this long for queued replies and unconfirmed byes.
   static constexpr millis reply_grace{2000};
   mesh::unconfirmed_byes byes_{reply_grace};
   std::vector<caf::response_promise> stopping_;
   std::chrono::steady_clock::time_point stop_deadline_; ///< Until then, a stop waits for queued replies, or for its peers.
   bool stopped_ = false;
-  bool has_flushed_broker_ = false; ///< It has handled all that was sent before the stop.
-  bool has_stop_timer_ = false;
   traffic_watch traffic_;
   std::uint64_t generation_ = 0;   ///< of the newest tick
   instant armed_ = instant::max(); ///< when it comes

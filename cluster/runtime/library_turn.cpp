@@ -1,12 +1,13 @@
 #include "cluster/runtime/library_turn.hpp"
 
 #include "cluster/runtime/own_threads.hpp"
+#include "cluster/runtime/scheduler_job.hpp"
 #include "cluster/runtime/simulator.hpp"
 
+#include <caf/actor_registry.hpp>
+
 #include <atomic>
-#include <cstdint>
 #include <new>
-#include <string>
 
 namespace rollcall::cluster {
 
@@ -32,17 +33,38 @@ bool drop_unless_last(caf::strong_actor_ptr& actor) noexcept {
   return false;
 }
 
-template <class... Plain>
-bool has_only(const caf::message& content) noexcept {
-  for (std::size_t i = 0; i < content.size(); ++i)
-    if (!(content.match_element<Plain>(i) || ...)) return false;
-  return true;
-}
+/// It counts as a running actor, so its actor system does not begin to end. A scheduler that is
+/// stopping already destroys its remaining jobs, so no destructor is lost.
+class release_job final : public scheduler_job {
+public:
+  explicit release_job(caf::strong_actor_ptr actor) noexcept : actor_(std::move(actor)) {
+    if (is_counted_) registry_.inc_running();
+  }
+  ~release_job() override {
+    actor_ = nullptr;
+    if (is_counted_) registry_.dec_running();
+  }
 
-/// Waking a thread costs as much as a dispatch, so it is spared for strings and numbers.
-bool may_refer_to_actor(const caf::message& content) noexcept {
-  return !has_only<std::string, std::int32_t, std::int64_t, std::uint32_t, std::uint64_t, double,
-                   bool>(content);
+  resume_result resume(compat::executor* /*worker*/, std::size_t /*max_throughput*/) override {
+    actor_ = nullptr;
+    return done;
+  }
+
+private:
+  caf::strong_actor_ptr actor_;
+  caf::actor_registry& registry_ = actor_->home_system->registry();
+  /// In a virtual cluster, the thread that would wait for the count is the one that runs the job.
+  const bool is_counted_ = simulator::current() == nullptr;
+};
+
+/// The broker of the links gets senders and resolved handles as the elements of a message.
+template <class Content>
+void hold_elements(const Content& content) {
+  for (std::size_t i = 0; i < content.size(); ++i)
+    if (content.template match_element<caf::strong_actor_ptr>(i))
+      library_turn::hold(content.template get_as<caf::strong_actor_ptr>(i));
+    else if (content.template match_element<caf::message>(i))
+      hold_elements(content.template get_as<caf::message>(i));
 }
 
 /// Without memory, the value is destroyed in this thread after all.
@@ -60,54 +82,28 @@ void append_if_possible(std::vector<T>& all, T value) noexcept {
 void held_actor::release() noexcept {
   if (drop_unless_last(actor_)) return;
   auto* const turn = library_turn::current();
+  auto& system = *actor_->home_system;
   // The proxy of a remote actor has no code of the application.
-  if (turn == nullptr || actor_->node() != actor_->home_system->node()) return;
-  turn->last_.count_as_running(turn->self_.home_system());
-  append_if_possible(turn->last_.actors, std::move(actor_));
+  if (turn == nullptr || actor_->node() != system.node()) return;
+  if (own_threads::fixture_clock() != nullptr)
+    return append_if_possible(turn->after_turn_, std::move(actor_));
+  if (auto* const job = new (std::nothrow) release_job{std::move(actor_)})
+    compat::execute_elsewhere(system, job);
 }
 
-library_turn::library_turn(caf::local_actor& self, const void* owner) noexcept
-    : self_(self),
-      owner_(owner),
+library_turn::library_turn(caf::resumable* job) noexcept
+    : actor_(dynamic_cast<const void*>(job)),
       outer_(std::exchange(innermost_turn, this)),
       depth_(simulated_thread()) {}
 
 library_turn::~library_turn() {
-  release_held();
-  innermost_turn = outer_;
-  submit_releases();
-}
-
-void library_turn::release_held() noexcept {
-  release_delivered_content();
   sender_ = {};
   others_.clear();
+  innermost_turn = outer_;
 }
 
-void library_turn::submit_releases() {
-  if (!last_.empty()) announce_release();
-  if (batch_) pending_releases::submit(std::exchange(batch_, nullptr), std::exchange(last_, {}));
-}
-
-void library_turn::finish_releases() {
-  auto* const turn = current();
-  if (turn == nullptr) return;
-  turn->release_held();
-  turn->submit_releases();
-  own_threads::may_block();
-  static_cast<void>(pending_releases::finish(turn->self_.home_system(), turn->owner_,
-                                             std::chrono::steady_clock::time_point::max()));
-}
-
-/// Without a batch, the references are dropped in this thread.
-void library_turn::announce_release() noexcept {
-  // A test fixture expects each job to be an actor.
-  if (batch_ || own_threads::fixture_clock() != nullptr) return;
-  try {
-    batch_ = pending_releases::open(self_.home_system(), owner_);
-  } catch (const std::bad_alloc&) {
-    return;
-  }
+bool library_turn::executes(const caf::abstract_actor* actor) const noexcept {
+  return actor != nullptr && dynamic_cast<const void*>(actor) == actor_;
 }
 
 library_turn* library_turn::current() noexcept {
@@ -116,7 +112,7 @@ library_turn* library_turn::current() noexcept {
 }
 
 void library_turn::note_call(const caf::abstract_actor* receiver) noexcept {
-  if (auto* const turn = current(); turn != nullptr && &turn->self_ == receiver)
+  if (auto* const turn = current(); turn != nullptr && turn->executes(receiver))
     ++turn->calls_to_self_;
 }
 
@@ -136,15 +132,9 @@ void library_turn::hold(const caf::strong_actor_ptr& actor) noexcept {
     append_if_possible(turn->others_, held_actor{actor});
 }
 
-void library_turn::announce_releases() noexcept {
-  if (auto* const turn = current()) turn->announce_release();
-}
-
 void library_turn::hold_unread_senders(caf::scheduled_actor& self) {
   auto& mailbox = self.mailbox();
-  if (current() == nullptr || &current()->self_ != &self) return;
-  current()->announce_release(); // Others learn of the exit before this turn ends.
-  if (mailbox.closed()) return;
+  if (current() == nullptr || !current()->executes(&self) || mailbox.closed()) return;
 #if ROLLCALL_CAF_0
   static_cast<void>(self.peek_at_next_mailbox_element()); // It moves new messages to the queue.
   // CAF's own iterator casts the end of the list to a message, which is undefined behavior.
@@ -152,6 +142,7 @@ void library_turn::hold_unread_senders(caf::scheduled_actor& self) {
   const caf::mailbox_element* unread = queue.peek();
   for (auto left = queue.total_task_size(); left != 0; --left) {
     hold(unread->sender);
+    hold_elements(unread->content());
     if (left > 1) unread = static_cast<const caf::mailbox_element*>(unread->next);
   }
 #else
@@ -159,33 +150,9 @@ void library_turn::hold_unread_senders(caf::scheduled_actor& self) {
   while (auto next = mailbox.pop_front()) unread.push_back(std::move(next));
   for (; !unread.empty(); unread.pop_back()) {
     hold(unread.back()->sender);
+    hold_elements(unread.back()->content());
     mailbox.push_front(std::move(unread.back()));
   }
-#endif
-}
-
-void library_turn::hold_content(const caf::message& content) noexcept {
-  // The threads that destroy them may be blocked, and a local message may have any size.
-  constexpr std::size_t max_waiting = 1024;
-  auto* const turn = current();
-  if (turn != nullptr && may_refer_to_actor(content)
-      && turn->last_.contents.size() + pending_releases::waiting_contents() < max_waiting)
-    append_if_possible(turn->last_.contents, content);
-}
-
-void library_turn::hold_delivered_content(const caf::message& content) noexcept {
-  auto* const turn = current();
-  if (turn == nullptr || !may_refer_to_actor(content)) return;
-  turn->release_delivered_content();
-  turn->delivered_ = content;
-}
-
-void library_turn::release_delivered_content() noexcept {
-  const auto content = std::exchange(delivered_, {});
-#if ROLLCALL_CAF_0
-  if (!content.shared()) hold_content(content);
-#else
-  if (content.unique()) hold_content(content);
 #endif
 }
 

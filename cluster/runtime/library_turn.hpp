@@ -1,10 +1,10 @@
-// Keeps the destructors of the application's actors out of the threads of rollcall's actors.
+// Keeps the destructors of the application's actors out of rollcall's threads.
 //
 // Whoever drops the last reference to an actor runs its destructor, which may block. A message
-// refers to its sender, so one of our actors often has that last reference. It passes such a
-// reference to `pending_releases`.
+// refers to its sender, so one of our threads often has that last reference. CAF's scheduler then
+// drops it. References inside the application's own values and functions are not looked for.
 //
-//     const library_turn turn{*this};              // around `resume`
+//     const library_turn turn{actor};              // by whoever runs our code in its thread
 //     library_turn::hold_sender(current_sender()); // for each message
 //     held_actor receiver{std::move(handle)};      // for every other reference
 //
@@ -12,7 +12,6 @@
 #pragma once
 
 #include "cluster/runtime/caf_actors.hpp"
-#include "cluster/runtime/pending_releases.hpp"
 
 #include <cstddef>
 #include <utility>
@@ -55,18 +54,18 @@ private:
   caf::strong_actor_ptr actor_;
 };
 
-/// While it exists, this thread executes one of rollcall's actors.
+/// While it exists, this thread executes rollcall's code.
 class library_turn {
 public:
-  /// `owner`: see `pending_releases`.
-  explicit library_turn(caf::local_actor& self, const void* owner = nullptr) noexcept;
+  /// `job`: the actor that is executed, if there is one.
+  explicit library_turn(caf::resumable* job = nullptr) noexcept;
   ~library_turn();
   library_turn(const library_turn&) = delete;
   library_turn& operator=(const library_turn&) = delete;
 
-  /// Returns null if this thread executes none of our actors.
+  /// Returns null outside a turn.
   static library_turn* current() noexcept;
-  const caf::local_actor& actor() const noexcept { return self_; }
+  bool executes(const caf::abstract_actor*) const noexcept;
 
   /// Counts the call if it goes to the actor that this thread executes.
   static void note_call(const caf::abstract_actor* receiver) noexcept;
@@ -77,37 +76,20 @@ public:
   static void hold_sender(const caf::strong_actor_ptr&) noexcept;
   /// Holds an actor until the turn ends.
   static void hold(const caf::strong_actor_ptr&) noexcept;
-  /// Makes what this turn will release count as pending already, for whoever gets a reply from it.
-  static void announce_releases() noexcept;
-  /// Releases all that this turn holds, and blocks until its owner has no pending releases.
-  static void finish_releases();
   /// Holds the senders of the messages that an exiting actor leaves unread. CAF 0.17 drops those
   /// messages after `on_exit`, and CAF 1.x in `on_cleanup`, so call it in both.
   static void hold_unread_senders(caf::scheduled_actor& self);
-  /// Lets another thread destroy a message whose values may refer to actors, unless too many wait.
-  static void hold_content(const caf::message&) noexcept;
-  /// The same for the content of the current message, if it goes to local actors. One of those
-  /// usually holds it longer, which spares that thread a job. That check is not atomic: if the
-  /// last receiver finishes in that very moment, the values are destroyed in this thread.
-  static void hold_delivered_content(const caf::message&) noexcept;
 
 private:
   friend class held_actor;
-  void announce_release() noexcept;
-  void release_delivered_content() noexcept;
-  void release_held() noexcept;
-  void submit_releases();
 
-  caf::local_actor& self_;
-  const void* owner_;
+  const void* actor_;   ///< Only for comparisons: the turn may outlive it.
   library_turn* outer_; ///< Turns nest in a test fixture and in a virtual cluster.
   std::size_t depth_;
   std::size_t calls_to_self_ = 0;
   held_actor sender_;
-  caf::message delivered_;
   std::vector<held_actor> others_;
-  pending_releases::references last_;
-  std::shared_ptr<pending_releases::batch> batch_;
+  std::vector<caf::strong_actor_ptr> after_turn_; ///< A fixture expects each job to be an actor.
 };
 
 } // namespace rollcall::cluster

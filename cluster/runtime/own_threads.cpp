@@ -46,13 +46,18 @@ void wait_for_process_exit() {
   std::this_thread::sleep_until(deadline);
 }
 
+bool run_in_turn(compat::present_thread& here, caf::resumable* actor, std::size_t count) {
+  const library_turn turn{actor};
+  return here.run(actor, count);
+}
+
 /// Returns false if messages are left. A message from another node refers to a table of CAF that
 /// `exit()` destroys.
 bool run_messages(compat::present_thread& here, caf::resumable* actor, std::size_t count) {
   std::optional<caf_use> in_use{std::in_place};
   if (!*in_use) wait_for_process_exit();
   exit_delay = &in_use;
-  const bool done = here.run(actor, count);
+  const bool done = run_in_turn(here, actor, count);
   exit_delay = nullptr;
   return done;
 }
@@ -117,8 +122,7 @@ own_threads::own_threads(caf::actor_system& system)
       deterministic_(compat::is_deterministic(system)),
       caf_workers_(compat::config_value<std::size_t>(system.config(),
                                                      compat::config_key("scheduler.max-threads"))
-                       .value_or(std::max(min_threads, cpu_count()))),
-      blocking_jobs_(std::max(min_threads, caf_workers_)) {}
+                       .value_or(std::max(min_threads, cpu_count()))) {}
 
 std::shared_ptr<own_threads> own_threads::of(caf::actor_system& system) {
   auto& all = all_threads::get();
@@ -144,23 +148,6 @@ bool own_threads::lacks_threads() const {
 void own_threads::wait_until_unused() {
   std::unique_lock lock{mutex_};
   unused_.wait(lock, [this] { return actors_ == 0 && threads_ == 0 && timer_threads_ == 0; });
-  lock.unlock();
-  blocking_jobs_.close();
-}
-
-bool own_threads::execute_blocking(std::function<void()> job) {
-  if (const std::lock_guard guard{mutex_}; threads_ == 0) return false; // The system may be ending.
-  return blocking_jobs_.add(std::move(job), [this] {
-    const std::function<void()> body = [self = shared_from_this()] {
-      self->blocking_jobs_.serve();
-    };
-    return compat::spawn_thread<runner>(system_, body);
-  });
-}
-
-bool own_threads::execute_in_new_thread(const std::function<void()>& job) {
-  if (const std::lock_guard guard{mutex_}; threads_ == 0) return false;
-  return compat::spawn_thread<runner>(system_, job);
 }
 
 std::shared_ptr<timer_queue> own_threads::timers() const {
@@ -260,7 +247,7 @@ void own_threads::execute_here(caf::resumable* x) {
   while (!ready_.empty()) {
     auto* const next = ready_.front();
     ready_.pop_front();
-    if (!here.run(next, most_in_a_row)) ready_.push_back(next);
+    if (!run_in_turn(here, next, most_in_a_row)) ready_.push_back(next);
   }
   clock_of_fixture = outer;
   executing_here_ = false;

@@ -16,7 +16,6 @@
 // (simulator.hpp).
 #pragma once
 
-#include "cluster/runtime/blocking_jobs.hpp"
 #include "cluster/runtime/caf_actors.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/library_turn.hpp"
@@ -63,11 +62,6 @@ public:
   /// threads.
   std::shared_ptr<timer_queue> timers() const;
   void execute(caf::resumable*) override;
-  /// Runs the job in a thread that executes no actor. Returns false if that is not possible: in a
-  /// test fixture, in a virtual cluster, without actors, or if too many jobs wait.
-  bool execute_blocking(std::function<void()> job);
-  /// The same, but the job waits for no other one.
-  bool execute_in_new_thread(const std::function<void()>& job);
   /// An urgent actor precedes all others, and one thread is kept free of those.
   void set_urgent(const caf::resumable*, bool);
   /// Call it in a handler before code that may take long, or wait for other actors, such as that of
@@ -102,7 +96,6 @@ private:
   caf::actor_system& system_;
   const bool deterministic_;
   const std::size_t caf_workers_;
-  blocking_jobs blocking_jobs_;
   bool executing_here_ = false;
   mutable std::mutex mutex_;
   std::deque<caf::resumable*> ready_;
@@ -157,9 +150,8 @@ private:
 template <class Base>
 class on_own_threads : public Base {
 public:
-  /// `owner`: see `pending_releases`.
-  explicit on_own_threads(caf::actor_config& cfg, const void* owner = nullptr)
-      : Base(compat::with_default_mailbox(cfg)), placement_(this->home_system()), owner_(owner) {
+  explicit on_own_threads(caf::actor_config& cfg)
+      : Base(compat::with_default_mailbox(cfg)), placement_(this->home_system()) {
     ignore_down_messages(*this);
   }
 
@@ -173,10 +165,6 @@ public:
     this->setf(caf::abstract_actor::is_hidden_flag); // as `spawn<caf::hidden>` does
     Base::launch(placement_.executor(caller), lazy, hide);
   }
-  caf::resumable::resume_result resume(compat::executor* others, std::size_t most) override {
-    const library_turn turn{*this, owner_};
-    return Base::resume(others, most);
-  }
 
 protected:
   void on_cleanup(const caf::error& why) override {
@@ -187,7 +175,6 @@ protected:
 
 private:
   placement placement_;
-  const void* owner_;
 };
 
 } // namespace rollcall::cluster

@@ -1,5 +1,6 @@
 #include "cluster/runtime/timer_queue.hpp"
 
+#include "cluster/runtime/library_turn.hpp"
 #include "cluster/runtime/process_clock.hpp"
 
 #include <caf/actor_clock.hpp>
@@ -19,6 +20,7 @@ timer_queue::clock::time_point first_deadline(const Timers& timers) {
 template <class Timers>
 void fire_first(Timers& timers, std::unique_lock<std::mutex>& lock) {
   {
+    const library_turn turn;
     const auto first = timers.extract(timers.begin());
     lock.unlock();
     first.mapped().fire();
@@ -36,14 +38,14 @@ caf::mailbox_element_ptr timer_queue::request_timeout::error() const {
 }
 
 void timer_queue::request_timeout::fire() const {
-  if (const auto actor = sender.lock()) actor->get()->enqueue(error(), nullptr);
+  if (const held_actor actor{sender.lock()}) actor->get()->enqueue(error(), nullptr);
 }
 
 std::function<void()> timer_queue::request_timeout::leave_to_caf(clock::time_point deadline) const {
-  const auto actor = sender.lock();
+  const held_actor actor{sender.lock()};
   if (!actor) return [] {};
 #if ROLLCALL_CAF_0
-  actor->home_system->clock().schedule_message(deadline, actor, error());
+  actor->home_system->clock().schedule_message(deadline, actor.get(), error());
   return [] {};
 #else
   auto timer = actor->home_system->clock().schedule_message(deadline, sender, error());
@@ -112,6 +114,7 @@ void timer_queue::serve() {
   }
   const auto dropped = std::exchange(messages_, {});
   while (!timeouts_.empty()) {
+    const library_turn turn;
     const auto first = timeouts_.extract(timeouts_.begin());
     lock.unlock();
     auto cancel = first.mapped().leave_to_caf(first.key().first);

@@ -36,8 +36,6 @@ caf::error dispatcher::send(const dispatch_msg& call, const reply_to<dispatch_re
   if (auto refusal = check_topic(call.topic)) return refusal;
   if (!call.local)
     return encode_and_send(receivers_of(call.topic), call.topic, call.content, reply);
-  // Only such a dispatch may have handles.
-  cluster::library_turn::hold_delivered_content(call.content);
   return send_to({receivers_of(call.topic).local, {}}, {}, {}, call.content, reply);
 }
 
@@ -55,7 +53,7 @@ caf::error dispatcher::encode_and_send(const topic_receivers& receivers, std::st
                                        const caf::message& content,
                                        const reply_to<dispatch_reply>& reply) {
   return codec_.encode(content, [&](std::optional<std::string_view> bytes) {
-    if (auto refusal = check_content(content, bytes)) return refusal;
+    if (auto refusal = check_content(bytes)) return refusal;
     return send_to(receivers, topic, *bytes, content, reply);
   });
 }
@@ -80,16 +78,14 @@ caf::error dispatcher::send_to(const topic_receivers& receivers, std::string_vie
 expected<std::string> dispatcher::encode(const caf::message& content) {
   return codec_.encode(content,
                        [&](std::optional<std::string_view> bytes) -> expected<std::string> {
-                         if (auto refusal = check_content(content, bytes)) return refusal;
+                         if (auto refusal = check_content(bytes)) return refusal;
                          return std::string{*bytes};
                        });
 }
 
-caf::error dispatcher::check_content(const caf::message& content,
-                                     std::optional<std::string_view> bytes) const {
+caf::error dispatcher::check_content(std::optional<std::string_view> bytes) const {
   // The search spares nearly all messages the full check, which copies them.
   const bool may_have_handle = !bytes || bytes->find(caf_node_) != std::string::npos;
-  if (may_have_handle) cluster::library_turn::hold_content(content);
   if (!bytes && codec_.failure().thrown)
     return make_error(errc::cannot_travel,
                       "its inspect has thrown an exception (" + *codec_.failure().thrown + ")");

@@ -70,7 +70,7 @@ private:
   const topic_receivers& receivers_of(std::string_view topic);
   caf::error encode_and_send(const topic_receivers&, std::string_view topic, const caf::message&,
                              const reply_to<dispatch_reply>&);
-  caf::error check_content(const caf::message&, std::optional<std::string_view> bytes) const;
+  caf::error check_content(std::optional<std::string_view> bytes) const;
   caf::error make_room(std::string_view topic, std::size_t content_bytes);
   void report_loss(const dispatch_batch::loss&);
   std::size_t deliver(const std::vector<std::uint64_t>& actors, const caf::message&) const;

@@ -31,9 +31,7 @@ struct resolution {
         const auto code = code_of(result.error());
         actor.code = code == errc::none ? errc::unreachable : code;
       } else if (i < result->handles.size() && result->handles[i]) {
-        actor = {result->handles[i], errc::none};
-        held.emplace_back(actor.handle);
-        cluster::library_turn::hold(actor.handle); // The response has one, too.
+        actor = {held.emplace_back(result->handles[i]).get(), errc::none};
       }
     }
     finish_part();
@@ -102,14 +100,13 @@ void resolver::resolve(const resolve_msg& call, const reply_to<resolve_reply>& r
 }
 
 cluster::resolved resolver::find_actors(const std::vector<cluster::actor_number>& who) const {
-  cluster::resolved result{std::vector<caf::strong_actor_ptr>(who.size())};
+  cluster::resolved result{std::vector<cluster::held_actor>(who.size())};
   for (std::size_t i = 0; i < who.size(); ++i)
     if (who[i].actor == reader_number.actor
         && (who[i].life == reader_number.life || who[i].life == paging_reader_number.life))
       result.handles[i] = caf::actor_cast<caf::strong_actor_ptr>(shard_.tracker.reader());
     else if (who[i].life == state_.self().inc && state_.table().count_of_actor(who[i].actor) != 0)
       result.handles[i] = shard_.memory.monitors.find(who[i].actor);
-  for (const auto& handle : result.handles) cluster::library_turn::hold(handle);
   return result;
 }
 
