@@ -120,7 +120,6 @@ void shard::on(const actor_exited& exit) {
 }
 
 expected<void> shard::handle(const info_msg& call) {
-  cluster::library_turn::hold_content(call.content);
   reporter_.handle_info(info{call.content});
   return {};
 }
@@ -145,8 +144,6 @@ void shard::shut_down(bool bye, caf::error reason) {
   subscribers_.stop();
   phase_ = phase::stopping;
   home_->shards().publish(number_, {});
-  // A program monitors a shard of `spawn_shard` itself. CAF 1.2 tells monitors before `on_exit`.
-  if (home_->only_shard()) cluster::library_turn::finish_releases();
   quit(std::move(reason));
 }
 

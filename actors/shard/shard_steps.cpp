@@ -26,7 +26,7 @@ tracker_stats without_gauges(const tracker_stats& stats) {
 
 shard::shard(caf::actor_config& config, std::shared_ptr<tracker_state> home, std::uint32_t number,
              setup given)
-    : on_own_threads(config, home.get()),
+    : on_own_threads(config),
       home_(std::move(home)),
       number_(number),
       farewell_(std::move(given.on_exited)),

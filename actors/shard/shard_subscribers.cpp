@@ -31,7 +31,7 @@ void shard_subscribers::open(const crdt::presence_table& presences, diff since_r
 }
 
 void shard_subscribers::add(const add_subscription& call, const caf::actor_addr& who) {
-  const auto& [request, claim] = call;
+  const auto& [held, request, claim] = call;
   if (const auto requester = claim->requester.actor; !claim->follower && requester != 0)
     followers_batch_.end_for(requester); // The router sends its reply.
   feed_.add({claim->key, who, request.what, request.text, request.first_and_last, {}, {}, claim});

@@ -47,7 +47,7 @@ private:
 
   void subscribe_now(const selector& topics) {
     const auto home = dependents_->running_tracker();
-    const auto actor = caf::actor_cast<caf::strong_actor_ptr>(who_);
+    const auto actor = cluster::held_actor::of(who_);
     if (!home || !actor || !is_open()) return;
     if (interval_ && *interval_ <= millis{0})
       return handle_failure(
@@ -56,7 +56,7 @@ private:
                                            + " ms: pass a positive one, or use follow"),
           topics);
     tracker_request{home}.subscribe(
-        {actor, topics.what, topics.text, id_, true}, shared_from_this(),
+        {actor.get(), topics.what, topics.text, id_, true}, shared_from_this(),
         [me = shared_from_this(), topics](const expected<subscribe_reply>& reply) {
           if (!reply) return me->handle_failure(reply.error(), topics);
           if (!me->is_open()) me->unsubscribe(); // `cancel` may have come before the claim.

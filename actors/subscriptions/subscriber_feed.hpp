@@ -14,7 +14,7 @@
 
 #include "actors/subscriptions/long_copies.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
-#include "cluster/runtime/caf_actors.hpp"
+#include "cluster/runtime/library_turn.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -28,6 +28,7 @@ namespace rollcall::actors {
 
 // What the router asks of a shard.
 struct add_subscription {
+  cluster::held_actor held; ///< It outlives the handle in the request.
   subscribe_msg request;
   std::shared_ptr<const subscription_claim> claim;
 };

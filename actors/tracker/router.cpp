@@ -154,7 +154,7 @@ void tracker_request::subscribe(subscribe_msg request, std::shared_ptr<void> fol
   for (const auto& [key, where] : predecessors)
     tracker_request{home_}.ask_all<remove_subscription, void>(
         {key}, [add](const expected<void>& /*removed*/) { add({}); }, where);
-  ask_all(add_subscription{std::move(request), *claimed}, add, only);
+  ask_all(add_subscription{request.who, std::move(request), *claimed}, add, only);
 }
 
 void tracker_request::decide(subscription_claim& claim, const expected<void>& taken,
@@ -262,6 +262,7 @@ void pass_to_shard(const tracker_state& home, std::size_t number,
                    caf::mailbox_element_ptr element) {
   home.shards().with_shard(
       number, [&home, held = std::move(element)](const expected<inner_shard>& to) mutable {
+        cluster::library_turn::hold(held->sender);
         if (to) {
           caf::actor_cast<caf::abstract_actor*>(*to)->enqueue(std::move(held), nullptr);
         } else if (code_of(to.error()) == errc::limit_reached && !held->mid.is_request()) {
