@@ -53,11 +53,12 @@ caf::result<caf::strong_actor_ptr> actor_resolver::ask_shards(const std::vector<
   const auto id = to_shards_.open(promise, actor_ids(shards));
   for (std::size_t i = 0; i < shards.size(); ++i) {
     const auto add = [this, id, i](const resolved& found) {
-      auto done = to_shards_.on_response(id, i, found.handles.empty() ? nullptr : found.handles[0]);
+      auto done =
+          to_shards_.on_response(id, i, found.handles.empty() ? held_actor{} : found.handles[0]);
       if (!done) return;
       caf::strong_actor_ptr tracked;
       for (const auto& handle : done->handles)
-        if (handle) tracked = handle;
+        if (handle) tracked = handle.get();
       done->caller.deliver(std::move(tracked));
     };
     // The peer has the timeout. One here would end the request while it is still in the mailbox.

@@ -33,7 +33,7 @@ public:
 
 private:
   template <class Response>
-  using table = resolve_table<caf::strong_actor_ptr, caf::typed_response_promise<Response>>;
+  using table = resolve_table<held_actor, caf::typed_response_promise<Response>>;
 
   void fail(std::uint64_t id, errc);
 

@@ -114,7 +114,6 @@ caf::behavior guarded_broker::make_behavior() {
   compat::set_down_handler(this, on_down_);
   const caf::message_handler guarded {
     [this](caf::io::new_data_msg& data) { read(data); },
-        [](caf::flush_atom) { library_turn::announce_releases(); },
 #if ROLLCALL_CAF_0
         [this](caf::forward_atom, caf::strong_actor_ptr& from, const stage_list& stages,
                caf::strong_actor_ptr& to, caf::message_id id, const caf::message& content) {
@@ -131,11 +130,17 @@ caf::behavior guarded_broker::make_behavior() {
 
 guarded_broker::resume_result guarded_broker::resume(compat::executor* loop,
                                                      std::size_t max_messages) {
-  const library_turn turn{*this};
+  const library_turn turn{this};
   return basp_broker::resume(loop, max_messages);
 }
 
+void guarded_broker::on_cleanup(const caf::error& reason) {
+  library_turn::hold_unread_senders(*this);
+  basp_broker::on_cleanup(reason);
+}
+
 void guarded_broker::on_exit() {
+  library_turn::hold_unread_senders(*this);
   // The hub waits for all workers that it gave away.
   for (auto* worker : std::exchange(workers_, {})) instance.hub().push(worker);
   basp_broker::on_exit();
@@ -157,6 +162,8 @@ void guarded_broker::write_message(const caf::strong_actor_ptr& from,
                                    const caf::strong_actor_ptr& to, caf::message_id id,
                                    const caf::message& content, bool has_stages) {
   library_turn::hold_sender(from);
+  if (content.match_elements<caf::strong_actor_ptr>()) // It is the reply to a peer's `resolve`.
+    library_turn::hold(content.get_as<caf::strong_actor_ptr>(0));
   if (!to) return;
   const auto connection = instance.tbl().lookup_direct(to->node());
   failure failed;
@@ -167,7 +174,6 @@ void guarded_broker::write_message(const caf::strong_actor_ptr& from,
         *connection,
         {basp::message_type::direct_message, 0, 0, id.integer_value(), from_id, to->id()}, content);
   } else { // These are rare, so they can be serialized twice.
-    library_turn::hold_content(content);
     bytes unused;
     caf::binary_serializer sink{context_for_inspectors(*this), unused};
     if (instance.tbl().lookup(to->node())) failed = convert(sink, content);
@@ -201,12 +207,6 @@ guarded_broker::failure guarded_broker::append_message(caf::io::connection_handl
   });
   basp::instance::write(system(), context(), buffer, head, &payload);
 #endif
-  const std::string_view written{reinterpret_cast<const char*>(buffer.data()) + start,
-                                 buffer.size() - start};
-  // Frames are strings. Other values may hold the last reference to an actor that they name.
-  if (!content.match_elements<std::string>()
-      && (failed || written.find(own_node_) != std::string_view::npos))
-    library_turn::hold_content(content);
   if (failed)
     buffer.resize(start);
   else
@@ -226,6 +226,7 @@ void guarded_broker::proxy_announced(const caf::node_id& watcher, caf::actor_id 
 
 /// The monitors on other nodes must fire, whatever the reason contains.
 void guarded_broker::report_exit(const caf::actor_addr& who, const caf::error& reason) {
+  library_turn::hold_sender(current_sender()); // On CAF 0.17, that is the actor.
   const auto watchers = monitored_actors.extract(who);
   if (watchers.empty()) return;
   bytes written;
@@ -264,7 +265,7 @@ void guarded_broker::check_exit_reason(header& head, bytes& payload) {
 // -- reading --------------------------------------------------------------------------
 
 void guarded_broker::read(caf::io::new_data_msg& data) {
-  const library_turn turn{*this}; // A scribe calls the broker without `resume`.
+  const library_turn turn; // A scribe calls the broker without `resume`.
   set_context(data.handle);
   auto& head = this_context->hdr;
   if (this_context->cstate != basp::await_payload || data.buf.size() != head.payload_len)

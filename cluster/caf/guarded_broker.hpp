@@ -37,6 +37,7 @@ public:
   caf::behavior make_behavior() override;
   resume_result resume(compat::executor*, std::size_t max_messages) override;
   void proxy_announced(const caf::node_id& watcher, caf::actor_id) override;
+  void on_cleanup(const caf::error&) override;
   void on_exit() override;
 
 private:

@@ -14,6 +14,7 @@
 
 #include "base/peer_contact.hpp"
 #include "cluster/runtime/caf_actors.hpp"
+#include "cluster/runtime/library_turn.hpp"
 #include "cluster/wire/hello.hpp"
 #include "rollcall/cluster_state.hpp"
 #include "rollcall/error.hpp"
@@ -107,7 +108,7 @@ struct find_actors {
 };
 
 struct resolved {
-  std::vector<caf::strong_actor_ptr> handles; ///< in the order of `who`
+  std::vector<held_actor> handles; ///< in the order of `who`
 };
 
 // -- messages to a topic -------------------------------------------------------------
