@@ -15,7 +15,7 @@ namespace rollcall {
 using millis = std::chrono::milliseconds;
 
 namespace detail {
-inline constexpr millis default_alone_after{5000};
+inline constexpr millis default_alone_after{4000};
 } // namespace detail
 
 /// The limits of the queues, logs, frames and tables of a tracker.

@@ -34,7 +34,7 @@ public:
   }
 
 private:
-  static constexpr millis grace = 3s, drain_time = 4s, alone_after = 5s, catch_up_time = 10s;
+  static constexpr millis grace = 3s, drain_time = 4s, alone_after = 4s, catch_up_time = 10s;
 
   // -- the deadlines
 
