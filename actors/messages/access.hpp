@@ -56,6 +56,13 @@ struct damage {
 /// Thread-safety: none towards threads that read that presence meanwhile.
 expected<void> flip_a_bit(const tracker&, std::string_view topic, std::string_view key);
 
+/// Some of the keys of a `track_many`. Its error also counts the keys of the earlier pieces.
+struct track_piece : track_many_msg {
+  std::uint64_t tracked_before = 0;
+};
+/// Waits for the shard, as `tracker::track_many` does.
+expected<track_many_reply> track_next_piece(const tracker&, track_piece);
+
 /// What a shard knows of each replica: more than `tracker::replicas` tells.
 struct replica_infos_msg {};
 using replica_infos = std::vector<cluster::replica_info>;

@@ -121,6 +121,8 @@ struct operations {
     row_for<struct lease_changes>         {by_caller, query, rejected},
     row_for<struct replica_infos_msg>     {by_caller, query, rejected},
     row_for<struct await_turn_msg>        {by_caller, query, rejected},
+    row_for<struct await_states_msg>      {by_caller, query, rejected},
+    row_for<struct track_piece>           {by_caller, change, rejected},
     row_for<struct await_drained_msg>     {by_caller, query, rejected},
     row_for<struct count_leaving_msg>     {by_caller, query, rejected},
     row_for<struct service_ask>           {by_caller, dispatch, rejected, ask},

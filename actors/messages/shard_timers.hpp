@@ -26,7 +26,7 @@ enum class timer : std::uint8_t {
   init_timeout, ///< Fires after the timeout that the handler's `init` has asked for.
   receive,      ///< Fires when the inbox has asked for it.
   asks,         ///< Fires when the next request to a key may time out.
-  unready_asks, ///< Fires when the next request that waits for readiness times out.
+  held_calls,   ///< Fires when the wait of a call for readiness may be over.
   paced_diffs,  ///< Fires when the next diff of `follow_every` is due.
 };
 

@@ -1,4 +1,4 @@
-// What the gateway asks the library while it starts.
+// What the gateway and rosters ask the library while a node starts.
 #pragma once
 
 #include "rollcall/cluster.hpp"
@@ -18,5 +18,11 @@ struct start_progress {
 
 /// Returns a function that does what `ready_check::missing` does, for one thread at a time.
 std::function<start_progress()> make_start_check(tracker, cluster_node, millis alone_after);
+
+/// From now on, the tracker serves calls as if its node had no seeds.
+void stop_holding_calls(const tracker&);
+
+/// Waits as a query of that topic does, and logs it if the tracker is still not ready then.
+void await_complete_list(const tracker&, const std::string& topic);
 
 } // namespace rollcall::actors

@@ -1,6 +1,9 @@
 // The two kinds of callers of a shard. `shard::handle_call` needs only these members of either:
 //
 //   sent          when the call was made; only an ask knows that
+//   sender_id     the actor that has made the call, or 0
+//   blocks        a thread waits for the reply
+//   for_later     returns a caller that outlives the current message
 //   is_anonymous  nobody learns of an error
 //   takes_reply   somebody gets the reply
 //   reply         replies at once, which is cheapest
@@ -18,8 +21,16 @@ template <class Reply>
 struct thread_caller {
   ticket<Reply> receipt;
   cluster::instant sent;
+  std::uint64_t sender = 0;   ///< The actor whose message has been turned into this call.
+  bool has_no_sender = false; ///< It stands for an anonymous message.
 
-  static bool is_anonymous() { return false; }
+  std::uint64_t sender_id() const { return sender; }
+  bool blocks() const { return receipt.result().is_awaited(); }
+  thread_caller for_later() const {
+    has_returned();
+    return *this;
+  }
+  bool is_anonymous() const { return has_no_sender; }
   static bool takes_reply(bool /*is_empty*/ = false) { return true; }
   void reply(expected<Reply>&& result) const { receipt.result().set(std::move(result)); }
   reply_to<Reply> reply_later() const { return receipt; }
@@ -34,6 +45,25 @@ struct message_caller {
   cluster::instant sent;
   caf::result<Reply> handler_result = caf::delegated<Reply>{};
 
+  std::uint64_t sender_id() const { return is_anonymous() ? 0 : self.current_sender()->id(); }
+  static bool blocks() { return false; }
+  thread_caller<Reply> for_later() const {
+    const auto sender = sender_id();
+    const bool is_request = self.current_mailbox_element()->mid.is_request();
+    reply_to<Reply> done = [](const expected<Reply>& /*unread*/) {};
+    if (takes_reply() && (is_request || !std::is_void_v<Reply>)) {
+      done = reply_later();
+    } else if (sender != 0) { // It gets only an error, and a promise would also send a success.
+      done = [from = caf::strong_actor_ptr{self.ctrl()},
+              to = hold()](const expected<Reply>& reply) {
+        if (reply) return;
+        to->get()->enqueue(compat::make_element(from, caf::make_message_id(), reply.error()),
+                           nullptr);
+      };
+    }
+    const auto result = std::make_shared<call_result<Reply>>(std::move(done));
+    return {{result, errc::timed_out}, sent, sender, sender == 0};
+  }
   bool is_anonymous() const { return !self.current_mailbox_element()->sender; }
   /// Only a request gets an empty reply, but a promise of CAF 0.17 would always send one.
   bool takes_reply(bool is_empty = false) const {

@@ -113,10 +113,14 @@ std::list<cluster::arrival> shard::take_arrivals() {
 }
 
 void shard::on(const actor_exited& exit) {
-  if (!memory_->monitors.remove(exit.actor)) return; // It was released before it exited.
-  for (const auto subscription : memory_->subscriptions.ids_of(exit.actor))
+  if (held_.empty() || !hold_exit(exit.actor)) remove_actor(exit.actor);
+}
+
+void shard::remove_actor(std::uint64_t actor) {
+  if (!memory_->monitors.remove(actor)) return; // It was released before it exited.
+  for (const auto subscription : memory_->subscriptions.ids_of(actor))
     subscribers_.remove(subscription);
-  if (table().count_of_actor(exit.actor) != 0) batch_.add_exit(exit.actor);
+  if (table().count_of_actor(actor) != 0) batch_.add_exit(actor);
 }
 
 expected<void> shard::handle(const info_msg& call) {
@@ -132,6 +136,8 @@ void shard::report(std::span<const unpublished_step> steps) {
   for (const auto& [actions, known] : steps) parts_->dispatches.update_receivers(actions);
   for (const auto& [actions, known] : steps) parts_->topic_asks.before_report(actions);
   reporter_.report(machine().state(), steps);
+  if (!held_.empty())
+    timers_.set_no_later_than(timer::held_calls, *held_.wake_at(steady_now(), true));
 }
 
 // -- terminate ------------------------------------------------------------------------
@@ -140,6 +146,7 @@ void shard::stop(bool bye) { shut_down(bye, {}); }
 
 void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
+  release_held(millis::max());
   followers_batch().end();
   memory_->driver.shut_down(bye);
   subscribers_.stop();

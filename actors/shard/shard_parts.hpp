@@ -24,7 +24,7 @@ struct shard_parts {
         dispatches(context),
         keys(context, context.self, machine, dispatches),
         readiness(context, std::move(on_ready)),
-        topic_asks(context, machine, dispatches, keys, readiness),
+        topic_asks(context, machine, dispatches, keys),
         resolves(context, machine.state()),
         syncs(context, std::move(run)) {}
   shard_parts(const shard_parts&) = delete;

@@ -66,7 +66,7 @@ void shard::start_machine() {
   const shard_services context{*this,     *home_,  number_,           *memory_,
                                requests_, timers_, followers_batch(), endpoint_};
   parts_.emplace(
-      context, [this] { on_ready(); }, [this](const cluster::event& event) { run(event); });
+      context, [this] { note_readiness(); }, [this](const cluster::event& event) { run(event); });
   batch_.start(driver, parts_->dispatches);
   phase_ = phase::running;
   memory_->recorder.set_wall_clock(wall_now_us(), steady_now());
@@ -93,16 +93,11 @@ void shard::open(const shard_restart& restart) {
   if (const auto until = memory_->drain_until)
     run(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})});
   subscribers_.open(table(), restart.diff_for_followers());
+  note_readiness();
   if (memory_->subscriptions.has_followers() && parts_->readiness.check()) subscribers_.set_ready();
   // The previous incarnation may have exited with such a call in its mailbox.
   for (const auto key : memory_->subscriptions.ids())
     static_cast<void>(handle(activate_subscription{key}));
-  schedule_work();
-}
-
-void shard::on_ready() {
-  subscribers_.set_ready();
-  parts_->topic_asks.on_ready();
   schedule_work();
 }
 
@@ -115,6 +110,7 @@ void shard::on_exit() {
   const bool is_final = home_->ended() != errc::none || home_->only_shard();
   if (parts_) {
     memory_->driver.stop();
+    abandon_held();
     parts_->keys.close();
     parts_->dispatches.flush();
     memory_->before.dispatches_unsent += parts_->dispatches.unsent();
@@ -181,8 +177,8 @@ void shard::on(const timer_fired& fired) {
     return memory_->driver.on({cluster::wake_up::kind::receive, fired.deadline});
   case timer::asks:
     return parts_->keys.expire();
-  case timer::unready_asks:
-    return parts_->topic_asks.expire();
+  case timer::held_calls:
+    return release_held(steady_now());
   case timer::paced_diffs:
     return subscribers_.serve_paced();
   case timer::init_timeout:
@@ -238,6 +234,8 @@ void shard::take_acks() {
 void shard::begin(work_kind kind, cluster::instant now) {
   if (current_sender().get() != ctrl()) cluster::library_turn::hold_sender(current_sender());
   if (memory_->subscriptions.has_followers()) subscribers_.tell_time();
+  if (held_.current_stage() != held_calls::stage::ready && phase_ == phase::running)
+    note_readiness();
   batch_.before_message(kind);
   followers_batch().before_message(current_sender());
   const auto verdict = shedder_.count_departure(kind, now);

@@ -5,29 +5,28 @@
 
 #include <algorithm>
 #include <atomic>
-#include <mutex>
-#include <optional>
 
 namespace rollcall::actors {
 
 class known_readiness {
 public:
   /// Returns true once a check with at least this `alone_after` has found the tracker ready.
-  bool is_ready(millis alone_after) const {
-    const std::lock_guard guard{mutex_};
-    return ready_with_ && *ready_with_ >= alone_after;
-  }
-  void set_ready(millis alone_after) {
-    const std::lock_guard guard{mutex_};
-    ready_with_ = std::max(ready_with_.value_or(alone_after), alone_after);
+  bool is_ready(millis alone_after) const noexcept { return ready_with_ >= alone_after.count(); }
+  void set_ready(millis alone_after) noexcept {
+    const auto wanted = std::max(alone_after, millis{0}).count();
+    auto known = ready_with_.load();
+    while (known < wanted && !ready_with_.compare_exchange_weak(known, wanted)) {
+    }
   }
 
-  std::atomic<bool> was_complete{false};    ///< See `completeness_watch`.
+  std::atomic<bool> was_complete{false}; ///< See `completeness_watch`.
+  /// A subscription has come before readiness, so its first state may have waited.
+  std::atomic<bool> has_early_subscriber{false};
   std::atomic_flag has_warned_of_exclusion; ///< All readiness checks share one warning.
 
 private:
-  mutable std::mutex mutex_;
-  std::optional<millis> ready_with_; ///< the longest `alone_after` of a check that has succeeded
+  /// The longest `alone_after` of a check that has succeeded, or -1.
+  std::atomic<millis::rep> ready_with_{-1};
 };
 
 } // namespace rollcall::actors

@@ -1,9 +1,11 @@
 #include "rollcall/ready.hpp"
 
+#include "actors/callbacks/notices.hpp"
 #include "actors/messages/access.hpp"
 #include "actors/messages/clock.hpp"
 #include "actors/messages/start_check.hpp"
 #include "actors/shard/handler_host.hpp"
+#include "actors/shard/readiness_watch.hpp"
 #include "actors/state/node_state.hpp"
 #include "actors/state/own_shard.hpp"
 #include "actors/tracker/ready_requests.hpp"
@@ -67,6 +69,18 @@ std::function<actors::start_progress()> actors::make_start_check(tracker t, clus
             verdict.cause == cluster::obstacle::configuration,
             snapshot && std::ranges::all_of(snapshot->peers, is_no_running_peer)};
   };
+}
+
+void actors::stop_holding_calls(const tracker& t) {
+  access::state_of(t)->readiness().set_ready(millis{0});
+}
+
+void actors::await_complete_list(const tracker& t, const std::string& topic) {
+  if (!t || known_stage(*access::state_of(t)) != held_calls::stage::starting) return;
+  const auto reply = (t.*access::ask<count_reply, count_msg>())(count_msg{topic});
+  if (reply || !t.running()) return;
+  notify({notice_level::warning, "not_ready", code_of(reply.error()), t.node_name(), t.name(),
+          "a list may lack the presences of other nodes, because " + text_of(reply.error())});
 }
 
 struct ready_check::impl {

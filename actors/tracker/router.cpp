@@ -66,7 +66,8 @@ std::shared_ptr<call_result<Reply>> tracker_request::result_for(reply_to<Reply> 
 
 template <class Reply, class Message>
 void tracker_request::ask(std::size_t shard, Message message, reply_to<Reply> reply) const {
-  auto operation = make_shard_call(std::move(message), result_for(std::move(reply)));
+  auto operation =
+      make_shard_call(std::move(message), result_for(std::move(reply)), sender().actor);
   if (only_handle_)
     call_shard(only_handle_, std::move(operation));
   else
@@ -145,6 +146,8 @@ void tracker_request::subscribe(subscribe_msg request, std::shared_ptr<void> fol
   if (!claimed) return reply(claimed.error());
   (*claimed)->follower = std::move(follower);
   (*claimed)->interval = interval;
+  if (!(*claimed)->follower && known_stage(*home_) == held_calls::stage::starting)
+    home_->readiness().has_early_subscriber = true;
   const auto& predecessors = (*claimed)->predecessors;
   const auto add = sum_of_replies<void>(
       predecessors.size() + 1, [*this, claim = *claimed, reply](const expected<void>& taken) {
@@ -208,9 +211,21 @@ void tracker_request::send(const observe_msg& request, const reply_to<void>& rep
 }
 
 void tracker_request::send(const ready_msg& request, const reply_to<void>& reply) const {
-  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the lambda owns its copy of `reply`
+  const auto done = [home = home_, reply](const expected<void>& ready) {
+    if (!ready || !home->readiness().has_early_subscriber) return reply(ready);
+    tracker_request{home}.await_first_states(reply);
+  };
+  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the lambda owns its copy of `done`
   run_in<supervisor>(home_->supervisor(),
-                     [request, reply](supervisor& self) { self.await_readiness(request, reply); });
+                     [request, done](supervisor& self) { self.await_readiness(request, done); });
+}
+
+/// In the first round, the shards take the subscriptions that they have held, and the last shard
+/// confirms each. In the second round, all have sent their states.
+void tracker_request::await_first_states(const reply_to<void>& reply) const {
+  ask_all<await_turn_msg, void>({}, [*this, reply](const expected<void>& /*taken*/) {
+    ask_all<await_states_msg, void>({}, [reply](const expected<void>& /*sent*/) { reply({}); });
+  });
 }
 
 void tracker_request::stop(bool permdown, const reply_to<void>& reply) const {

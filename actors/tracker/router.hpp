@@ -55,6 +55,7 @@ private:
   caller sender() const { return {{}, sender_ ? sender_->id() : 0}; }
   void decide(subscription_claim&, const expected<void>& taken,
               const reply_to<subscribe_reply>&) const;
+  void await_first_states(const reply_to<void>&) const;
   void stop(bool permdown, const reply_to<void>&) const;
 
   std::shared_ptr<tracker_state> home_;

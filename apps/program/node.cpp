@@ -41,8 +41,8 @@ constexpr millis usual_stop_delay{5000};
 
 /// The kinds of notices that are logged as they are. They have no event that `events` could report.
 constexpr std::string_view logged_notices[] = {"behind",         "frame_rejected", "frozen",
-                                               "journal_in_use", "message_early",  "overloaded",
-                                               "slow_end",       "thread_limit"};
+                                               "journal_in_use", "message_early",  "not_ready",
+                                               "overloaded",     "slow_end",       "thread_limit"};
 
 std::string ready_line(const cluster_node& node, const std::string& health,
                        const companion& beside) {
@@ -275,8 +275,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
     {
       stand_ins actors(system, [&out](const std::string& line) { out.write(line); });
       session s(
-          *tracker, *node, actors, out, [&] { return stop.asked(); }, beside.count,
-          beside.operations);
+          *tracker, *node, actors, out, [&] { return state->await_peers(); },
+          [&] { return stop.asked(); }, beside.count, beside.operations);
       if (o.test_ops) s.allow_damage();
       // Load balancers see it first, and clients are served until they have.
       stop.on_terminate([&] { state->retire(); });

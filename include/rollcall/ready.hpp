@@ -1,5 +1,12 @@
 // Whether this node knows who is on the others, or has just started.
 //
+// Queries by message, subscriptions, dispatches and asks wait for that by themselves. After 4.5 s,
+// they fail with `not_delivered`, except that a subscription begins with what is known, and a
+// dispatch that is no request goes to the known receivers. Both log a notice. Tracks work at once,
+// but no call overtakes a waiting call of its sender in its topic.
+//
+// Only the reads of `tracker` cannot wait:
+//
 //     if (auto done = rollcall::wait_until_ready(tracker); !done)
 //       return fail(rollcall::render(done.error()));
 //     tracker.list("room:1");          // empty: nobody is there

@@ -25,6 +25,9 @@
 // take place. Inside a handler they return `would_deadlock` at once. `async` never blocks, and
 // neither does a message (request.hpp), which is the better choice inside an actor.
 //
+// On a node that has just started, the reads lack the presences of its peers. Subscriptions,
+// dispatches, asks and queries by message wait for those: see ready.hpp.
+//
 // Errors: those of errc.hpp, in caf::error. All operations return `shutting_down` once
 // stop has been called.
 #pragma once
@@ -118,7 +121,7 @@ public:
     return x->ref;
   }
   /// Tracks many keys with the same meta, in one message. Stops at the first key that
-  /// fails, and returns its error.
+  /// fails, and returns its error, which says how many keys are tracked.
   template <class Who> // NOLINTBEGIN(performance-unnecessary-value-param): `keys` is moved
   [[nodiscard]] expected<std::size_t> track_many(const Who& who, std::string_view topic,
                                                  std::vector<std::string> keys,

@@ -39,12 +39,11 @@ std::uint64_t ms_until(cluster::instant deadline) {
 } // namespace
 
 topic_asker::topic_asker(shard_services context, const cluster::gossip& machine,
-                         dispatcher& sending, key_messenger& keys, readiness_watch& readiness)
+                         dispatcher& sending, key_messenger& keys)
     : shard_(context),
       machine_(machine),
       dispatcher_(sending),
       keys_(keys),
-      readiness_(readiness),
       rotation_(random_bits()) {}
 
 caf::error topic_asker::check_limits(std::size_t keys, cluster::instant deadline) const {
@@ -77,37 +76,12 @@ void topic_asker::ask_again() {
   }
 }
 
-// -- readiness ------------------------------------------------------------------------
-
-caf::error topic_asker::start_when_ready(topic_request& request, starter start) {
+caf::error topic_asker::encode(topic_request& request) {
   if (auto refusal = dispatcher_.check_topic(request.attempt.topic)) return refusal;
   auto bytes = dispatcher_.encode(request.attempt.content);
   if (!bytes) return bytes.error();
   request.bytes = std::move(*bytes);
-  if (readiness_.check()) {
-    start({});
-    return {};
-  }
-  if (waiting_.size() >= cluster::asks::max_open)
-    return make_error(errc::not_delivered, "too many requests are waiting for readiness");
-  waiting_.emplace(std::pair{request.deadline, ++last_number_}, std::move(start));
-  shard_.timers.set_no_later_than(timer::unready_asks, request.deadline);
   return {};
-}
-
-void topic_asker::on_ready() {
-  std::map<std::uint64_t, starter> in_order;
-  for (auto& [when, start] : std::exchange(waiting_, {}))
-    in_order.emplace(when.second, std::move(start));
-  for (const auto& [number, start] : in_order) start({});
-}
-
-void topic_asker::expire() {
-  const auto refusal =
-      make_error(errc::not_delivered, "the tracker is not ready: " + readiness_.missing());
-  while (!waiting_.empty() && waiting_.begin()->first.first <= steady_now())
-    waiting_.extract(waiting_.begin()).mapped()(refusal);
-  if (!waiting_.empty()) shard_.timers.set(timer::unready_asks, waiting_.begin()->first.first);
 }
 
 void topic_asker::close() {
@@ -115,7 +89,6 @@ void topic_asker::close() {
   const auto refusal = ended != errc::none
                            ? make_error(ended)
                            : make_error(errc::not_delivered, "the shard has restarted");
-  for (const auto& [when, start] : std::exchange(waiting_, {})) start(refusal);
   for (const auto& request : std::exchange(undelivered_, {})) request->reply(refusal);
   for (const auto& node : std::exchange(unasked_, {}))
     while (node->asked != node->keys.size())
@@ -139,21 +112,19 @@ caf::error topic_asker::ask(const service_ask& call, cluster::instant sent,
   if (const auto code = check_names(format_limits, call.topic, call.key); code != errc::none)
     return make_error(code);
   request->attempt.key = call.key;
-  return start_when_ready(*request, [this, request](const caf::error& refusal) {
-    if (auto why = refusal ? refusal : check_limits(1, request->deadline))
-      return request->reply(std::move(why));
-    keys_.ask_encoded(request->attempt, request->bytes, ms_until(request->deadline),
-                      [reply = request->reply](expected<ask_reply> result, cluster::ask_status) {
-                        reply(std::move(result));
-                      });
-  });
+  if (auto refusal = encode(*request)) return refusal;
+  if (auto refusal = check_limits(1, request->deadline)) return refusal;
+  keys_.ask_encoded(request->attempt, request->bytes, ms_until(request->deadline),
+                    [reply](expected<ask_reply> result, cluster::ask_status /*status*/) {
+                      reply(std::move(result));
+                    });
+  return {};
 }
 
 caf::error topic_asker::ask_one(const std::shared_ptr<any_request>& request) {
-  return start_when_ready(*request, [this, request](const caf::error& refusal) {
-    if (refusal) return request->reply(refusal);
-    ask_next_key(request);
-  });
+  if (auto refusal = encode(*request)) return refusal;
+  ask_next_key(request);
+  return {};
 }
 
 void topic_asker::before_report(const cluster::actions& step) {
@@ -224,9 +195,9 @@ caf::error topic_asker::ask(const ask_all_msg& call, cluster::instant sent,
                             const reply_to<ask_all_reply>& reply) {
   const auto request = std::make_shared<all_request>(
       all_request{{{call.topic, {}, call.content}, ask_deadline(sent, call.timeout_ms)}, reply});
-  return start_when_ready(*request, [this, request](const caf::error& refusal) {
-    refusal ? request->reply(refusal) : queue_keys(request);
-  });
+  if (auto refusal = encode(*request)) return refusal;
+  queue_keys(request);
+  return {};
 }
 
 void topic_asker::queue_keys(const std::shared_ptr<all_request>& request) {

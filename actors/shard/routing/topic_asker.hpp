@@ -4,7 +4,6 @@
 // Thread-safety: none.
 #pragma once
 
-#include "actors/shard/readiness_watch.hpp"
 #include "actors/shard/routing/key_messenger.hpp"
 #include "actors/shard/routing/key_rotation.hpp"
 #include "actors/shard/routing/service_calls.hpp"
@@ -23,8 +22,7 @@ namespace rollcall::actors {
 
 class topic_asker {
 public:
-  topic_asker(shard_services, const cluster::gossip&, dispatcher&, key_messenger&,
-              readiness_watch&);
+  topic_asker(shard_services, const cluster::gossip&, dispatcher&, key_messenger&);
 
   /// The timeout counts from `sent`. If they return an error, they do not reply.
   caf::error ask(const ask_any_msg&, cluster::instant sent, const reply_to<ask_reply>&);
@@ -33,19 +31,13 @@ public:
 
   /// Call it for each step of the state machine, once that step is published.
   void before_report(const cluster::actions&);
-  /// Begins the requests that have waited for readiness, in their order.
-  void on_ready();
   /// Call it at `task::ask_again`.
   void ask_again();
-  /// Call it at `timer::unready_asks`.
-  void expire();
   /// Ends the requests that no key has at the moment. Call it when the shard exits.
   void close();
   std::size_t memory_bytes() const noexcept { return rotation_.memory_bytes(); }
 
 private:
-  /// Begins a request, or ends it with that error.
-  using starter = std::function<void(const caf::error& refusal)>;
   struct topic_request {
     ask_msg attempt;
     cluster::instant deadline;
@@ -78,7 +70,7 @@ private:
     bool awaits_reply = false; ///< It is not in `unasked_`, because too many bytes are open.
   };
 
-  caf::error start_when_ready(topic_request&, starter);
+  caf::error encode(topic_request&);
   caf::error ask_one(const std::shared_ptr<any_request>&);
   caf::error check_limits(std::size_t keys, cluster::instant deadline) const;
   bool is_reachable(const replica_id&) const;
@@ -90,10 +82,7 @@ private:
   const cluster::gossip& machine_;
   dispatcher& dispatcher_;
   key_messenger& keys_;
-  readiness_watch& readiness_;
   key_rotation rotation_;
-  /// The requests that wait for readiness, by deadline and number.
-  std::map<std::pair<cluster::instant, std::uint64_t>, starter> waiting_;
   std::uint64_t last_number_ = 0;
   /// The open attempts whose request still has its content, by number.
   std::map<std::uint64_t, any_request*> kept_;

@@ -1,5 +1,6 @@
 #include "gateway/shell/hub.hpp"
 
+#include "actors/messages/early_caller.hpp"
 #include "base/presence_rules.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "gateway/basics/token_bucket.hpp"
@@ -148,7 +149,8 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
   rollcall::tracker tracker;
 };
 
-class hub_actor : public caf::event_based_actor {
+/// The gateway itself keeps incomplete lists from its clients (`request_gate`).
+class hub_actor : public caf::event_based_actor, public actors::early_caller {
 public:
   hub_actor(caf::actor_config& cfg, std::shared_ptr<hub::shared> home)
       : event_based_actor(cfg), home_(std::move(home)) {}

@@ -1,5 +1,6 @@
 #include "gateway/shell/peer_links.hpp"
 
+#include "actors/messages/start_check.hpp"
 #include "cluster/runtime/caf_actors.hpp"
 #include "cluster/runtime/own_threads.hpp"
 #include "gateway/peers/relay.hpp"
@@ -60,6 +61,7 @@ public:
     if (found == entries_.end()) {
       auto started = start_tracker(system, handler_factory{}, options, node);
       if (!started) return started;
+      actors::stop_holding_calls(*started); // One peer that hangs must not delay the others' bans.
       found = entries_.emplace(entry_key{&system, options.name}, entry{*started}).first;
     }
     ++found->second.users;

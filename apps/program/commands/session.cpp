@@ -41,12 +41,14 @@ refusal to_refusal(const caf::error& why) {
 refusal to_refusal(errc code) { return {to_string(code), std::string(describe(code))}; }
 
 session::session(rollcall::tracker t, cluster_node c, stand_ins& actors, line_output& out,
+                 std::function<std::string()> await_readiness,
                  std::function<bool()> interrupted, std::function<void(json_writer&)> count,
                  more_operations more)
     : tracker_(std::move(t)),
       cluster_(std::move(c)),
       actors_(actors),
       out_(out),
+      await_readiness_(std::move(await_readiness)),
       interrupted_(std::move(interrupted)),
       count_(std::move(count)),
       more_(std::move(more)) {}

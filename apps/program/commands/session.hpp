@@ -45,9 +45,10 @@ using more_operations =
 
 class session {
 public:
-  /// `interrupted` returns true if long work should end early. `count` adds members to the answer
-  /// of `stats`.
+  /// `await_readiness` waits for a while, and returns what is still missing then. `interrupted`
+  /// returns true if long work should end early. `count` adds members to the answer of `stats`.
   session(rollcall::tracker, cluster_node, stand_ins&, line_output&,
+          std::function<std::string()> await_readiness,
           std::function<bool()> interrupted, std::function<void(json_writer&)> count = {},
           more_operations more = {});
 
@@ -103,6 +104,7 @@ private:
   outcome updated(const arguments&, const update_reply&);
   outcome set_blocked(arguments&, bool blocked);
 
+  outcome await_peers() const;
   live_read begin_read(std::optional<std::string> topic = {});
 
   struct subscribed {
@@ -114,6 +116,7 @@ private:
   cluster_node cluster_;
   stand_ins& actors_;
   line_output& out_;
+  std::function<std::string()> await_readiness_;
   std::function<bool()> interrupted_;
   std::function<void(json_writer&)> count_;
   more_operations more_;

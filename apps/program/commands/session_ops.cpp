@@ -1,4 +1,5 @@
 // The operations on presences, and the table of all.
+#include "actors/messages/access.hpp"
 #include "base/presence_rules.hpp"
 #include "json/names.hpp"
 #include "program/commands/answers.hpp"
@@ -6,7 +7,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <future>
 #include <vector>
 
 namespace rollcall::tool {
@@ -18,13 +18,6 @@ std::optional<refusal> bad_topic(const std::string& topic) {
   if (topic.empty() || topic.size() > format_limits.max_topic_bytes)
     return to_refusal(errc::bad_topic);
   return std::nullopt;
-}
-
-/// Unlike `tracker::track_many`, this also returns the count if a key is rejected.
-expected<track_many_reply> track_piece(const rollcall::tracker& t, track_many_msg piece) {
-  auto reply = t.async(std::move(piece));
-  if (reply.wait_for(t.timeout()) != std::future_status::ready) return make_error(errc::timed_out);
-  return reply.get();
 }
 
 } // namespace
@@ -87,21 +80,11 @@ session::outcome session::track_many(arguments& in) {
     std::vector<std::string> keys;
     keys.reserve(static_cast<std::size_t>(n));
     for (std::int64_t i = 0; i < n; ++i) keys.push_back("k" + std::to_string(first + done + i));
-    const auto tracked =
-        track_piece(tracker_, {std::get<caf::actor>(who).address(), topic, std::move(keys), data});
-    if (!tracked) {
-      auto why = to_refusal(tracked.error());
-      why.message += "; at least " + std::to_string(done) + " were tracked";
-      return why;
-    }
+    const auto tracked = actors::track_next_piece(
+        tracker_, {{std::get<caf::actor>(who).address(), topic, std::move(keys), data},
+                   static_cast<std::uint64_t>(done)});
+    if (!tracked) return to_refusal(tracked.error());
     done += static_cast<std::int64_t>(tracked->count);
-    if (tracked->code != errc::none) {
-      auto why = to_refusal(tracked->code);
-      why.message = "the first " + std::to_string(done)
-                    + " keys were tracked, but the next one was refused: "
-                    + (tracked->limit.empty() ? why.message : tracked->limit);
-      return why;
-    }
     if (interrupted_() && done < count)
       return refusal{"shutting_down",
                      "the node is stopping; " + std::to_string(done) + " were tracked"};
@@ -160,6 +143,12 @@ session::outcome session::kill(arguments& in) {
   return ok(in);
 }
 
+session::outcome session::await_peers() const {
+  const auto missing = await_readiness_();
+  if (missing.empty()) return std::nullopt;
+  return refusal{to_string(errc::not_delivered), "the tracker is not ready: " + missing};
+}
+
 live_read session::begin_read(std::optional<std::string> topic) {
   std::vector<feed*> all;
   all.reserve(feeds_.size());
@@ -182,6 +171,7 @@ session::outcome session::list(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
   if (auto why = bad_topic(topic)) return why;
+  if (auto why = await_peers()) return why;
   auto read = begin_read(topic);
   return answer_list(in, [&] { return read.list(); });
 }
@@ -190,6 +180,7 @@ session::outcome session::dirty_list(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
   if (auto why = bad_topic(topic)) return why;
+  if (auto why = await_peers()) return why;
   return answer_list(in, [&] { return tracker_.dirty_list(topic); });
 }
 
@@ -199,6 +190,7 @@ session::outcome session::get_by_key(arguments& in) {
   if (auto why = bad_topic(topic)) return why;
   if (key.empty() || key.size() > format_limits.max_key_bytes)
     return to_refusal(errc::bad_key);
+  if (auto why = await_peers()) return why;
   auto read = begin_read(topic);
   return answer_list(in, [&] { return read.list(key); });
 }
@@ -207,6 +199,7 @@ session::outcome session::count(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
   if (auto why = bad_topic(topic)) return why;
+  if (auto why = await_peers()) return why;
   auto read = begin_read(topic);
   line_output::place answer(out_);
   auto out = begin_answer(in);
@@ -216,6 +209,7 @@ session::outcome session::count(arguments& in) {
 }
 
 session::outcome session::topics(arguments& in) {
+  if (auto why = await_peers()) return why;
   auto read = begin_read();
   line_output::place answer(out_);
   auto out = begin_answer(in);

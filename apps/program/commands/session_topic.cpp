@@ -7,6 +7,8 @@ namespace rollcall::tool {
 session::outcome session::dispatch(arguments& in) {
   auto topic = in.text("topic"), text = in.text("text");
   if (!in.ok()) return in.problem();
+  if (!topic.empty())
+    if (auto why = await_peers()) return why;
   // The message type of stand-ins: see stand_ins.
   auto sent = tracker_.dispatch(topic, caf::make_message(topic, std::move(text)));
   if (!sent) return to_refusal(sent.error());

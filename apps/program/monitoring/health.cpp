@@ -1,6 +1,7 @@
 #include "program/monitoring/health.hpp"
 
 #include "actors/messages/access.hpp"
+#include "actors/shard/held_calls.hpp"
 #include "actors/state/node_state.hpp"
 #include "actors/state/tracker_state.hpp"
 #include "cluster/caf/tls.hpp"
@@ -78,12 +79,13 @@ void health::look(const std::function<void()>& caught_up) {
     if (over_) return;
     missing_ = std::move(what);
     if (!ready && missing_.empty()) {
-      ready = true;
+      ready = is_caught_up_ = true;
+      changed_.notify_all();
       lock.unlock();
       caught_up();
       lock.lock();
     }
-    ended_.wait_for(lock, ready ? report_interval : check_again, [this] { return over_; });
+    changed_.wait_for(lock, ready ? report_interval : check_again, [this] { return over_; });
   }
 }
 
@@ -120,7 +122,13 @@ void health::retire() {
     over_ = true;
     missing_ = "the node is stopping";
   }
-  ended_.notify_all();
+  changed_.notify_all();
+}
+
+std::string health::await_peers() {
+  std::unique_lock lock{mutex_};
+  changed_.wait_for(lock, actors::held_calls::max_wait, [this] { return is_caught_up_ || over_; });
+  return is_caught_up_ ? std::string{} : missing_;
 }
 
 std::string health::unready() const {

@@ -237,16 +237,16 @@ TEST_CASE("keys that are tracked together have a diff each, up to the first that
   const rollcall::track_many_msg all{ada.address(), "room", keys, {{"n", 1}}};
   const auto to = t.shard_for("room");
   auto did = ask<rollcall::track_many_reply>(system.get(), to, all);
-  REQUIRE(did);
-  CHECK(did->count == 70);
-  CHECK(did->code == errc::already_tracked);
+  REQUIRE(!did);
+  CHECK(rollcall::code_of(did.error()) == errc::already_tracked);
+  CHECK(rollcall::text_of(did.error()).starts_with("the first 70 keys were tracked"));
   for (int i = 0; i < 70; ++i) told.push_back("+" + key(i));
   keys = {key(n), key(n + 1), "", key(n + 2)};
   did = ask<rollcall::track_many_reply>(system.get(), to,
                                         rollcall::track_many_msg{ada.address(), "room", keys, {}});
-  REQUIRE(did);
-  CHECK(did->count == 2);
-  CHECK(did->code == errc::bad_key);
+  REQUIRE(!did);
+  CHECK(rollcall::code_of(did.error()) == errc::bad_key);
+  CHECK(rollcall::text_of(did.error()).starts_with("the first 2 keys were tracked"));
   for (int i = n; i < n + 2; ++i) told.push_back("+" + key(i));
   CHECK(t.count("room") == 73);
   CHECK(heard.get() == told);

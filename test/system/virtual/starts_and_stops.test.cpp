@@ -150,7 +150,8 @@ TEST_CASE("a drain waits for a peer whose link is about to return") {
   CHECK(net.on("a").count("room") == 1);
 }
 
-TEST_CASE("after a ready_msg, the reader of a restarted node has the users of its peers") {
+TEST_CASE(
+    "with or without a ready_msg, the reader of a restarted node has the users of its peers") {
   nodes net{2};
   REQUIRE(net.on("a").track_lease("room", "ada", {}, 1h));
   net.advance(5s);
@@ -171,7 +172,7 @@ TEST_CASE("after a ready_msg, the reader of a restarted node has the users of it
             [](const diff_msg&) {}};
   });
   REQUIRE(net.run_until([&] { return users.has_value(); }));
-  CHECK(users == (waits ? 1U : 0U));
+  CHECK(users == 1U);
 }
 
 } // namespace starts_and_stops

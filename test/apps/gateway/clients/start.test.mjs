@@ -169,3 +169,29 @@ test("commands right after the start reach the other gateways", async t => {
   await ada.hear("phx_close")
   assert.deepEqual(["news", "phx_missed"].map(x => named(ada, x).length), [1, 0])
 })
+
+test("a gateway that starts beside a hung peer tracks users, renews leases and gets bans", async t => {
+  const secret = "0123456789abcdef".repeat(2), jwt = ["--jwt-secret-file", file(secret)]
+  const headers = { authorization: "Bearer " + token({ topics: { "*": ["read", "track", "disconnect", "backend"] } }, { secret }) }
+  const api = (at, method, path, body) => fetch(`${at.url}/api${path}`, { method, headers, body: JSON.stringify(body) })
+  const a = await gateway(...jwt)
+  const hung = await Program.start(["--name", "hung", "--seed", a.ready.listen], { command: "node" })
+  t.after(() => Promise.all([a.kill(), hung.kill()]))
+  await hung.ask("count", { topic: "room" }) // It waits until the two are linked.
+  await hung.suspend()
+  const b = await Program.start(["--name", "b", ...jwt, "--seed", a.ready.listen])
+  t.after(() => b.kill())
+  const listed = async () => (await a.ask("list", { topic: "room" })).presences.map(x => x.key).join()
+
+  const ada = token({ sub: "ada", topics: { room: ["read", "track"] } }, { secret })
+  const tab = await raw(b, { path: "/socket/websocket?vsn=2.0.0&token=" + ada })
+  tab.say("1", "1", "room", "phx_join", {})
+  const { lease } = await (await api(b, "POST", "/topics/room/presences", { key: "pump", ttl: "1h" })).json()
+  assert.equal((await api(b, "PUT", "/leases/" + lease)).status, 200)
+  await until(async () => await listed() === "ada,pump", "the users of the new gateway")
+  await a.ask("ban", { key: "ada", ttl: "1h" })
+  await until(async () => await listed() === "pump", "the ban")
+  // The hung peer keeps it from being ready for 10 s. A call that waits for 4.5 s of those is logged.
+  await until(async () => (await fetch(b.url + "/ready")).ok, "it gives up on the hung peer")
+  assert.doesNotMatch(b.log, /not_ready|message_lost/)
+})

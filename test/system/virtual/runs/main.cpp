@@ -1,4 +1,5 @@
 // test_virtual_runs FIRST COUNT [--trace]: runs that many seeds, and prints those that fail.
+#include "test/system/virtual/runs/first_calls.hpp"
 #include "test/system/virtual/runs/freeze.hpp"
 #include "test/system/virtual/runs/run.hpp"
 
@@ -20,10 +21,11 @@ int main(int argc, char** argv) {
       failure = one.execute();
       if (prints_traces) fmt::print("{}", one.net().trace());
     }
-    if (failure.empty()) {
-      const auto frozen = runs::run_freeze(seed);
-      failure = frozen.failure;
-      if (prints_traces) fmt::print("{}", frozen.trace);
+    for (const auto play : {runs::run_freeze, runs::run_first_calls}) {
+      if (!failure.empty()) break;
+      const auto result = play(seed);
+      failure = result.failure;
+      if (prints_traces) fmt::print("{}", result.trace);
     }
     if (failure.empty()) continue;
     fmt::print(stderr, "{}; replay: {} {} 1 --trace\n", failure, argv[0], seed);

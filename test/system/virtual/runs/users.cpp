@@ -8,15 +8,19 @@ class users : public workload {
 public:
   using workload::workload;
 
+  /// A subscription in the node's main would block it until the node is ready.
   void started(process& home) override {
-    auto& judged = observers_.emplace_back(run_, owners_, home, "users", "a callback");
-    const auto see = [&judged](std::uint32_t /*shard*/, const auto& what) { judged.see(what); };
-    run_.succeeds(home.lobby.subscribe({selection::topic, "users", true}, {see, see}));
+    run_.succeeds(home.lobby.async(ready_msg{86'400'000}, [this, &home](const auto& ready) {
+      if (ready) unobserved_.push_back(&home);
+    }));
   }
   void begins_to_drain(process& home) override { owners_.drain(home.name); }
   void ends(process& home) override { owners_.stop(home.name); }
 
+  void check() override { observe_ready_nodes(); }
+
   void act(process& home) override {
+    observe_ready_nodes();
     auto& tabs = tabs_[&home];
     if (tabs.empty() || random_.chance(0.4)) return open(home);
     const auto chosen = tabs.begin() + random_.index(tabs.size());
@@ -26,6 +30,8 @@ public:
   }
 
   void check_at_rest() override {
+    observe_ready_nodes();
+    run_.net().advance(run_.with_jitter(0ms));
     for (auto& one : observers_) one.check_at_rest();
     const auto& lobby = run_.live().front()->lobby;
     for (const auto one : lobby.list("users")) {
@@ -42,6 +48,16 @@ private:
     caf::actor actor{}; ///< It is null for a lease.
     lease held{};
   };
+
+  void observe_ready_nodes() {
+    for (auto* const home : std::exchange(unobserved_, {})) {
+      if (home->is_paused) unobserved_.push_back(home);
+      if (home->is_paused || home->has_ended) continue;
+      auto& judged = observers_.emplace_back(run_, owners_, *home, "users", "a callback");
+      const auto see = [&judged](std::uint32_t /*shard*/, const auto& what) { judged.see(what); };
+      run_.succeeds(home->lobby.subscribe({selection::topic, "users", true}, {see, see}));
+    }
+  }
 
   /// The log cannot say when a lease expires, so each lease has a key of its own.
   void open(process& home) {
@@ -90,6 +106,7 @@ private:
   }
 
   owner_log owners_;
+  std::vector<process*> unobserved_; ///< They are ready.
   std::deque<observer> observers_;
   std::map<const process*, std::vector<tab>> tabs_;
   meta_number last_number_ = 0;

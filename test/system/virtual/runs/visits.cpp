@@ -11,7 +11,9 @@ public:
 
   void started(process& home) override {
     auto& judged = observers_.emplace_back(run_, owners_, home, "room", "a subscriber");
-    const auto listen = [this, &judged, &heard = heard_[&home]](caf::event_based_actor* self) {
+    const auto listen = [this, &home, &judged,
+                         &heard = heard_[&home]](caf::event_based_actor* self) {
+      subscribe(self, home);
       return caf::behavior{
           [&judged, alive = caf::actor{self}](const state_msg& x) { judged.see(x.presences); },
           [&judged](const diff_msg& x) { judged.see(*x.changes); },
@@ -24,7 +26,6 @@ public:
           }};
     };
     const auto listener = home.system.spawn(listen);
-    run_.succeeds(home.lobby.subscribe_actor(listener, {selection::topic, "room", true}));
     const auto number = join(home);
     run_.succeeds(home.lobby.track(listener, "room", std::to_string(number), meta{{"n", number}}));
   }
@@ -66,6 +67,18 @@ public:
   }
 
 private:
+  /// The subscription waits until the node is ready, and its shard may be killed meanwhile.
+  void subscribe(caf::event_based_actor* self, const process& home) {
+    const auto again = [this, self, &home](const caf::error& why) {
+      run_.require(home.has_ended || home.killed_actors != 0,
+                   "a subscription has failed: " + render(why));
+      if (!home.has_ended && home.killed_actors != 0) subscribe(self, home);
+    };
+    send_request(self, home.lobby, subscribe_msg{{}, selection::topic, "room", 0, true},
+                 caf::infinite)
+        .then([](const subscribe_reply&) {}, again);
+  }
+
   static constexpr std::int32_t lines = 2;
 
   bool has_all_arrived() {
