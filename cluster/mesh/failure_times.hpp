@@ -18,10 +18,11 @@ struct failure_times {
   static constexpr std::size_t keepalives_per_second = 16;
 
   // -- starts (see discovery.cpp). Each node relies on its peers' values, so they are fixed.
-  /// The default of the option: a node that has no link by then is ready alone.
-  static constexpr millis alone_after = rollcall::detail::default_alone_after;
+  /// A node that has no link by then is ready alone, whatever its release.
+  static constexpr millis alone_after{5000};
   /// Within this time after its start, a seed is dialed by all nodes that stayed up.
   static constexpr millis discovery = alone_after / 2;
+  static_assert(discovery < rollcall::detail::default_alone_after);
   /// The longest pause between the dials, and between the lookups, of a seed that is missing.
   /// `discovery` covers one pause, the second that a dial into the void may lose, and a handshake.
   static constexpr millis redial = discovery * 2 / 5;
