@@ -91,7 +91,8 @@ class call_result : public call_progress {
 public:
   call_result() = default;
   /// For a caller that does not wait: `done` gets the result, in the thread that sets it.
-  explicit call_result(reply_to<T> done) : done_(std::move(done)) {}
+  explicit call_result(reply_to<T> done) : done_(std::move(done)), is_awaited_(false) {}
+  bool is_awaited() const noexcept { return is_awaited_; }
 
   [[gnu::noinline]] void set(expected<T>&& x) {
     hold_handles(x);
@@ -124,6 +125,7 @@ public:
 private:
   std::optional<expected<T>> value_;
   reply_to<T> done_;
+  const bool is_awaited_ = true;
 };
 
 /// Sets the result of a call. Copies share the state; if the last copy is destroyed and no

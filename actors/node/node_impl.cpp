@@ -71,6 +71,7 @@ node_impl::node_impl(caf::actor_config& cfg, cluster_options options, bool stops
   node_->cluster_name = options.cluster_name;
   node_->max_message_bytes = options.limits.max_message_bytes;
   node_->max_write_queue = options.limits.max_write_queue;
+  node_->has_seeds = !options.seeds.empty();
   node_->frozen_before = actors::frozen_time_of(system);
   actors::warn_of_unread_options(system.config(), options);
   auto config = make_endpoint_config(system, std::move(options));

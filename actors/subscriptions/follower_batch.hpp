@@ -45,6 +45,8 @@ public:
   void before_message(const caf::strong_actor_ptr& sender, caf::message_id id = {}) noexcept {
     caller_ = sender && !is_repeatable(id) ? sender->id() : unknown_caller;
   }
+  /// The same for a call that was held.
+  void set_caller(std::uint64_t actor) noexcept { caller_ = actor; }
   /// The sender of the current message. CAF 0.17 forgets it when it makes a promise.
   std::uint64_t caller() const noexcept { return caller_; }
   /// Ends the batch. Nothing is held from now on.

@@ -23,12 +23,13 @@ struct shard_call {
 /// `timed_out`: as after a timeout, the caller cannot know whether the operation took place. A
 /// track counts as any other change, since its reply cannot wait for a batch of tracks.
 template <class Reply, class Message>
-shard_call make_shard_call(Message&& operation, const std::shared_ptr<call_result<Reply>>& result) {
+shard_call make_shard_call(Message&& operation, const std::shared_ptr<call_result<Reply>>& result,
+                           std::uint64_t sender = 0) {
   constexpr auto row = row_of<std::remove_cvref_t<Message>>;
   return {[message = std::forward<Message>(operation),
            caller = thread_caller<Reply>{{result, errc::timed_out},
-                                         row.is_ask ? steady_now() : millis{0}}](
-              const expected<shard*>& receiver) {
+                                         row.is_ask ? steady_now() : millis{0},
+                                         sender}](const expected<shard*>& receiver) {
             auto& progress = caller.receipt.result();
             if (!receiver) return progress.fail(receiver.error());
             if (!progress.begins()) return;
