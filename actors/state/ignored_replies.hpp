@@ -21,9 +21,7 @@ inline void log_ignored_reply(const tracker_state& home, errc why, const char* c
 
 template <class Reply>
 errc rejection_in(const expected<Reply>& reply) {
-  if (!reply) return code_of(reply.error());
-  if constexpr (std::is_same_v<Reply, track_many_reply>) return reply->code;
-  return errc::none;
+  return reply ? errc::none : code_of(reply.error());
 }
 
 } // namespace rollcall::actors

@@ -284,22 +284,14 @@ expected<std::size_t> tracker::do_track_many(const caf::actor_addr& who, std::st
   std::size_t done = 0;
   for (auto from = keys.begin();;) {
     const auto to = keys.end() - from > piece ? from + piece : keys.end();
-    auto x = ask<track_many_reply>(
-        track_many_msg{who, std::string{topic},
-                                        std::vector<std::string>(std::make_move_iterator(from),
-                                                                 std::make_move_iterator(to)),
-                                        data});
+    std::vector<std::string> some(std::make_move_iterator(from), std::make_move_iterator(to));
+    auto x = track_next_piece(*this, {{who, std::string{topic}, std::move(some), data}, done});
     if (!x && code_of(x.error()) == errc::would_deadlock && to != keys.end()) {
       from = to; // If this piece runs later, so must the others.
       continue;
     }
     if (!x) return std::move(x.error());
     done += static_cast<std::size_t>(x->count);
-    const auto why = x->code == errc::shutting_down ? std::string{describe(x->code)} : x->limit;
-    if (x->code != errc::none)
-      return make_error(x->code, "the first " + std::to_string(done)
-                                     + " keys were tracked, but the next one was refused"
-                                     + (why.empty() ? "" : ": ") + why);
     if (to == keys.end()) return done;
     from = to;
   }
@@ -698,6 +690,11 @@ expected<std::size_t> count_leaving(const tracker& t, std::size_t shard) {
 
 expected<lease_changes_reply> change_leases(const tracker& t, std::size_t shard, lease_changes x) {
   return ask_shard<lease_changes_reply>(t, shard, std::move(x));
+}
+
+expected<track_many_reply> track_next_piece(const tracker& t, track_piece x) {
+  const auto shard = t.shard_of(x.topic);
+  return ask_shard<track_many_reply>(t, shard, std::move(x));
 }
 
 expected<void> flip_a_bit(const tracker& t, std::string_view topic, std::string_view key) {

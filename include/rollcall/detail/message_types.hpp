@@ -60,11 +60,12 @@ auto inspect(Inspector& f, update_with_msg& x) {
                         compat::field("topic", x.topic), compat::field("key", x.key));
 }
 
-/// `limit` is not sent, since 0.17.0 rejects a longer message.
+/// 0.17.0 expects the field `code`.
 template <class Inspector>
 auto inspect(Inspector& f, track_many_reply& x) {
+  auto code = errc::none;
   return compat::fields(f, "rollcall::track_many_reply", x, compat::field("count", x.count),
-                        compat::field("code", x.code));
+                        compat::field("code", code));
 }
 
 template <class Inspector>
