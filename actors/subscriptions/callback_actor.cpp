@@ -1,5 +1,6 @@
 // The actor that receives the messages of a subscription with callbacks.
 #include "actors/messages/call.hpp"
+#include "actors/messages/early_caller.hpp"
 #include "actors/callbacks/notices.hpp"
 #include "actors/subscriptions/callback_workers.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
@@ -19,11 +20,12 @@ struct callbacks {
 /// Events have no credit: beyond this number of waiting events, new ones are dropped.
 constexpr std::size_t most_waiting_events = 65'536;
 
-class callback_actor : public cluster::on_own_threads<caf::event_based_actor> {
+class callback_actor : public cluster::on_own_threads<caf::event_based_actor>, public early_caller {
 public:
   callback_actor(caf::actor_config& cfg, std::weak_ptr<callback_workers> home, std::uint64_t key,
                  std::shared_ptr<callback_queue> queue, const callbacks& what)
       : on_own_threads(cfg),
+        early_caller{!what.subscription.state}, // The diffs add the presences of the peers.
         home_(std::move(home)),
         key_(key),
         queue_(std::move(queue)),

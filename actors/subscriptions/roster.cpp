@@ -1,6 +1,7 @@
 #include "rollcall/roster.hpp"
 
 #include "actors/messages/access.hpp"
+#include "actors/messages/start_check.hpp"
 #include "actors/callbacks/callback_gate.hpp"
 #include "actors/callbacks/notices.hpp"
 #include "actors/state/tracker_state.hpp"
@@ -76,6 +77,7 @@ struct roster::impl {
 
   /// Reads the tracker, which may be ahead of the diffs. Without a key, it reads the whole topic.
   roster_entries read(const std::string& topic, const std::optional<std::string>& key) {
+    actors::await_complete_list(tracker, topic);
     const auto list = [&] { return key ? tracker.get_by_key(topic, *key) : tracker.list(topic); };
     if (!subscribers->has_topic(topic)) return fetch(topic, group(list()));
     const auto shard = tracker.shard_of(topic);
