@@ -161,7 +161,8 @@ void reader::receive(caf::mailbox_element_ptr owned, bool may_write) {
   if (local && consists_of<state_msg>(content))
     return pass_on(from, std::move(content.get_mutable_as<state_msg>(0)));
   if (local && consists_of<diff_msg>(content)) return pass_on(from, content.get_as<diff_msg>(0));
-  if (consists_of<ready_msg>(content)) return ask_after_states(from, compat::take_content(element));
+  if (consists_of<ready_msg>(content))
+    return ask_tracker({.from = from, .awaits_readiness = true}, compat::take_content(element));
   if (!may_write) return reject(from, caf::make_error(caf::sec::unexpected_message));
   const auto route = find_route(element);
   if (const auto shards = home_.lock()) return route(shards, *this, std::move(owned));
@@ -220,9 +221,11 @@ void reader::take_response(std::uint64_t number, caf::message content) {
   }
   auto entry = queries_.extract(number);
   if (entry.empty()) return;
-  const auto& [from, key, id, reuses_id] = entry.mapped();
+  const auto& [from, key, id, reuses_id, awaits_readiness] = entry.mapped();
   if (content.match_elements<caf::error>()) {
     remove_subscription(key);
+  } else if (awaits_readiness) { // The states that have waited for readiness are here by now.
+    return ask_after_states(from, caf::make_message(ready_msg{}));
   } else if (key != 0) {
     content = caf::make_message(subscribe_reply{id});
     if (reuses_id) return respond_in_turn(from, std::move(content));

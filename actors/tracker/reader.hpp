@@ -54,6 +54,7 @@ private:
     std::uint64_t subscription = 0; ///< set if the request subscribes
     std::uint64_t id = 0;           ///< that the caller knows it by
     bool reuses_id = false;         ///< messages with that ID may still be on their way to the link
+    bool awaits_readiness = false;
   };
   /// A state or a diff for a subscriber, or a piece of one.
   struct delivery {
