@@ -147,6 +147,7 @@ private:
     node_action setting = node_action::revert_setting; ///< the last change of its settings
     bool wanted = false;
     bool running = false;
+    bool was_ready = false;
   };
 
   seat& at(int n) { return seats_[static_cast<std::size_t>(n)]; }
@@ -224,7 +225,7 @@ private:
     scaled("link-keepalive", links.keepalive);
     scaled("link-connect-timeout", links.connect);
     scaled("link-handshake-timeout", links.handshake);
-    scaled("alone-after", milliseconds{5000});
+    scaled("alone-after", milliseconds{4000});
     scaled("stop-delay", milliseconds{3000});
     scaled("drain-on-terminate", milliseconds{10'000});
     if (how == node_action::start_broken)
@@ -272,6 +273,7 @@ private:
     route(x.port, x.process.pid(),
           rollcall::cluster::parse_address(ready.at("listen").as_string().c_str()).value.port);
     x.running = true;
+    x.was_ready = false;
     for (int i = 0; i < usual_presences; ++i) track(n);
   }
 
@@ -319,9 +321,13 @@ private:
     if (!is_serving(n)) return;
     table_.set("truth_seed" + labels, now_, has_dead_seed(n) ? "1" : "0");
     std::set<std::string> listed;
-    const auto reply = x.process.call(R"({"op":"list","topic":"room"})", args_.patience);
-    for (const auto& one : reply.at("presences").as_array())
-      listed.emplace(one.at("key").as_string().c_str());
+    // Until a node is ready it lists nobody, and a read would wait for that.
+    x.was_ready = x.was_ready || tool::http_get(x.health, "/ready").status == 200;
+    if (x.was_ready) {
+      const auto reply = x.process.call(R"({"op":"list","topic":"room"})", args_.patience);
+      for (const auto& one : reply.at("presences").as_array())
+        listed.emplace(one.at("key").as_string().c_str());
+    }
     table_.set("truth_wrong" + labels, now_,
                ledger_of(n).agrees_with(listed, paused_, now_) ? "0" : "1");
   }

@@ -27,8 +27,8 @@ std::string refused(std::vector<std::string> args) {
   return result.err;
 }
 
-/// Starts two nodes that must not join each other. Checks that a log line contains `why`, and that
-/// each node serves its own presences only.
+/// Starts two nodes that must not join each other. Checks that a log line contains `why`, that the
+/// seed lists its own presences only, and that the other node does not pass its own off as all.
 void strangers(const node_settings& one, node_settings other, std::string_view why) {
   node a(one);
   other.seeds = {a.address()};
@@ -36,8 +36,9 @@ void strangers(const node_settings& one, node_settings other, std::string_view w
   CHECK(eventually([&] { return mentions(a.log() + b.log(), why); }));
   a.track("ada", "lobby", "ada");
   b.track("bob", "lobby", "bob");
-  CHECK(
-      always([&] { return a.list("lobby") == keys{"ada"} && b.list("lobby") == keys{"bob"}; }, 1s));
+  CHECK(text(b.ask(R"({"op":"list","topic":"lobby"})"), "error") == "not_delivered");
+  CHECK(a.list("lobby") == keys{"ada"});
+  CHECK(b.replica(a.name()).empty());
   CHECK(b.end_input() == 0);
 }
 
