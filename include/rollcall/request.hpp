@@ -35,7 +35,8 @@ millis request_timeout_for([[maybe_unused]] const Message& x) {
 /// actor, or a `tracker`.
 /// Unlike CAF 1.1's own `request`, it stays fast when many actors have a request pending.
 template <class Self, class Receiver, class Message, class Timeout = std::chrono::seconds>
-auto send_request(Self&& self, const Receiver& receiver, Message message, Timeout timeout) {
+[[nodiscard]] auto send_request(Self&& self, const Receiver& receiver, Message message,
+                                Timeout timeout) {
   if constexpr (std::is_same_v<Receiver, tracker>) {
     const auto shard_or_tracker = receiver.actor_for(message);
     return compat::request(self, shard_or_tracker, timeout, std::move(message));
@@ -46,7 +47,7 @@ auto send_request(Self&& self, const Receiver& receiver, Message message, Timeou
 
 /// The same with a timeout of 5 s, plus the `timeout_ms` of a message of rollcall that has one.
 template <class Self, class Receiver, class Message>
-auto send_request(Self&& self, const Receiver& receiver, Message message) {
+[[nodiscard]] auto send_request(Self&& self, const Receiver& receiver, Message message) {
   const auto timeout = detail::request_timeout_for(message);
   return rollcall::send_request(self, receiver, std::move(message), timeout);
 }

@@ -216,7 +216,7 @@ TEST_CASE_METHOD(newcomer, "a rejected change is logged if its reply is ignored"
     in_actor([&](auto* self) {
       const auto done = [](const lease_reply&) {};
       const auto failed = [&](const caf::error&) { ++errors; };
-      send_request(self, lobby, track_lease_msg{"room", "ada", {}, 1000});
+      send_request(self, lobby, track_lease_msg{"room", "ada", {}, 1000}).then(done, failed);
       send_request(self, lobby, bad).then(done, failed);
       static_assert(
           std::is_same_v<decltype(send_request(self, lobby, untrack_msg{})),
