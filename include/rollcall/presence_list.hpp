@@ -73,12 +73,17 @@ public:
   bool empty() const noexcept { return size_ == 0; }
   /// In order of key, then ref. Iterators, and the views that they return, are valid as
   /// long as the list.
-  iterator begin() const;
+  iterator begin() const&;
   iterator end() const noexcept;
   /// The first presence whose key is not before `key`, or behind it: where a page begins.
   /// O(log n).
-  iterator lower_bound(std::string_view key) const;
-  iterator upper_bound(std::string_view key) const;
+  iterator lower_bound(std::string_view key) const&;
+  iterator upper_bound(std::string_view key) const&;
+  /// The views of a temporary list would dangle, so keep the list in a variable. A range-based
+  /// `for` does that.
+  iterator begin() const&& = delete;
+  iterator lower_bound(std::string_view key) const&& = delete;
+  iterator upper_bound(std::string_view key) const&& = delete;
   /// Returns copies that are independent of the list.
   std::vector<presence> to_vector() const;
 

@@ -19,7 +19,7 @@ TEST_CASE("a join, an update and a leave on one node are seen on all others") {
   const auto first = a.track(ada, "room", "ada", {{"n", 1}});
   REQUIRE(first);
   CHECK(net.run_until([&] { return b.count("room") == 1 && c.count("room") == 1; }));
-  const auto seen = (*b.list("room").begin()).to_presence();
+  const auto seen = b.list("room").to_vector().at(0);
   CHECK(seen.ref == *first);
   CHECK(seen.who.replica.name == "a");
   CHECK(seen.who.actor == ada.id());

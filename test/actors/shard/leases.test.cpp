@@ -22,7 +22,7 @@ TEST_CASE("a lease is present until it is not renewed for its ttl") {
   auto asked_at = std::chrono::steady_clock::now();
   const auto l = t.track_lease("room", "sensor", {{"n", 1}}, 300ms);
   REQUIRE(l);
-  const auto seen = (*t.list("room").begin()).to_presence();
+  const auto seen = t.list("room").to_vector().at(0);
   CHECK(seen.ref == l->ref);
   CHECK(seen.who.actor == l->lease.number);
   CHECK(rollcall::is_lease(seen.who));
@@ -116,7 +116,7 @@ TEST_CASE("the presence of a lease can be updated and untracked by its pid, like
   auto t = s.started();
   const auto l = t.track_lease("room", "sensor", {}, 1min);
   REQUIRE(l);
-  const auto who = (*t.list("room").begin()).to_presence().who;
+  const auto who = t.list("room").to_vector().at(0).who;
   CHECK(t.update(who, "room", "sensor", {{"n", 2}}));
   REQUIRE(t.untrack(who, "room", "sensor"));
   CHECK(code(t.renew(l->lease)) == errc::no_such_lease);

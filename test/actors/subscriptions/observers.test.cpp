@@ -41,7 +41,7 @@ TEST_CASE("a view that lists a roster ends right, although the roster has skippe
   SECTION("a leave") { CHECK(lobby.untrack(actor, "room", "visitor")); }
   SECTION("an update") {
     CHECK(lobby.update(actor, "room", "visitor", meta{{"away", true}}));
-    right.insert((*lobby.list("room").begin()).ref());
+    right.insert(lobby.list("room").to_vector().at(0).ref);
   }
   handler->go.set_value();
   CHECK(eventually([&] {

@@ -85,7 +85,7 @@ TEST_CASE("hundreds of actors call the blocking functions at once, and each call
       check(result, "find", t->find(lease->lease));
       check(result, "untrack a lease", t->untrack(lease->lease));
     }
-    check(result, "resolve", t->resolve((*t->get_by_key(topic, key).begin()).who()));
+    check(result, "resolve", t->resolve(t->get_by_key(topic, key).to_vector().at(0).who));
     check(result, "why", t->why(topic, key));
     check(result, "stats", t->stats());
     check(result, "replicas", t->replicas());

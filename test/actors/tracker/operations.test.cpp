@@ -17,7 +17,8 @@ TEST_CASE("list, get_by_key and count show the results of track, update and untr
   CHECK(t.count("room") == 2);
   CHECK(t.topics() == std::map<std::string, std::size_t>{{"room", 2}});
 
-  const auto x = *t.list("room").begin();
+  const auto room = t.list("room");
+  const auto x = *room.begin();
   CHECK(x.ref() == *first);
   CHECK(!x.prev_ref());
   CHECK(x.actor() == ada.id());
@@ -80,7 +81,7 @@ TEST_CASE("an invalid operation returns an error code and changes nothing") {
   CHECK(t.track(ada, std::string(1024, 't'), std::string(1024, 'k')));
   REQUIRE(t.track(ada, "room", "ada", {{"n", 1}}));
   CHECK(code(t.update(ada, "room", "ada", nan)) == errc::bad_meta);
-  CHECK((*t.list("room").begin()).meta()["n"].as_int() == 1);
+  CHECK(t.list("room").to_vector().at(0).meta.view()["n"].as_int() == 1);
   const auto e = t.track(ada, "room", "ada").error();
   CHECK(rollcall::render(e).find("already_tracked: ") == 0);
 }
@@ -118,7 +119,7 @@ TEST_CASE("presences of other nodes and of earlier lives cannot be changed by th
   auto t = system.started();
   auto ada = system.idle();
   REQUIRE(t.track(ada, "room", "ada"));
-  auto who = (*t.list("room").begin()).who();
+  auto who = t.list("room").to_vector().at(0).who;
   CHECK(t.update(who, "room", "ada", {{"n", 2}}));
   auto older = who;
   --older.replica.inc.start_us;
@@ -150,7 +151,7 @@ TEST_CASE("an update by function sees the old meta, and changes nothing if it th
                                [](rollcall::meta_view) -> meta { throw std::runtime_error("no"); });
   CHECK(code(thrown) == errc::updater_failed);
   CHECK(rollcall::text_of(thrown.error()) == "no");
-  CHECK((*t.list("room").begin()).ref() == (*x.begin()).ref());
+  CHECK(t.list("room").to_vector().at(0).ref == (*x.begin()).ref());
   CHECK(code(t.update(ada, "room", "bob", more)) == errc::nopresence);
   CHECK(code(t.update(ada, "room", "ada",
                       [&](rollcall::meta_view old) {

@@ -61,7 +61,7 @@ TEST_CASE("state: presences of other replicas are merged once each") {
 
   b.update(carol, "lobby", "carol", {{"updated", true}});
   CHECK(a.merge(b) == seen{{"carol"}, {"carol"}});
-  CHECK((*a.state.table().get_by_key("lobby", "carol").begin()).meta()["updated"].as_bool()
+  CHECK(a.state.table().get_by_key("lobby", "carol").to_vector().at(0).meta.view()["updated"].as_bool()
         == true);
   CHECK(a.merge(b) == seen{});
   CHECK(a.state.table().size() == 2);

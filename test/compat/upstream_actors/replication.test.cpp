@@ -248,7 +248,7 @@ TEST_CASE("replication: joins and leaves are seen on their own node and on other
   REQUIRE(b.tracker().track(remote, "t", "node1", {{"name", "s1"}}));
   CHECK(a.lists({"me", "me2", "node1"}));
   CHECK(b.lists({"me", "me2", "node1"}));
-  CHECK((*a.tracker().get_by_key("t", "node1").begin()).meta()["name"].as_string() == "s1");
+  CHECK(a.tracker().get_by_key("t", "node1").to_vector().at(0).meta.view()["name"].as_string() == "s1");
   CHECK(a.holds("b", true));
 
   caf::anon_send_exit(second, caf::exit_reason::kill);
@@ -382,7 +382,7 @@ TEST_CASE("replication: an update of nothing is nopresence") {
   x.b.track("u1");
   REQUIRE(x.a.lists({"u1"}));
   CHECK(code(x.a.tracker().update(x.a.idle(), "t", "u1", meta{})) == errc::nopresence);
-  const auto theirs = (*x.a.tracker().list("t").begin()).who();
+  const auto theirs = x.a.tracker().list("t").to_vector().at(0).who;
   CHECK(code(x.a.tracker().update(theirs, "t", "u1", meta{})) == errc::not_local);
   CHECK(x.a.heard().diffs.get() == names{"+u1"});
 }

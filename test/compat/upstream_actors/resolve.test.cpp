@@ -9,7 +9,7 @@ TEST_CASE("an actor of another node is known by its pid, and resolve returns its
   auto remote = net.idle("b");
   REQUIRE(b.track(remote, "t", "bob"));
   REQUIRE(net.run_until([&] { return a.count("t") == 1; }));
-  const auto who = (*a.list("t").begin()).who();
+  const auto who = a.list("t").to_vector().at(0).who;
   CHECK(who.replica.name == "b");
   CHECK(who.actor == remote.id());
   auto got = a.resolve(who);

@@ -98,14 +98,14 @@ TEST_CASE("a skewed clock decides between claims that have not seen each other")
   net.cut("a", "b");
   for (const auto* node : {"a", "b"}) {
     const auto actor =
-        *net.on(node).resolve((*net.on(node).get_by_key("room", node).begin()).who());
+        *net.on(node).resolve(net.on(node).get_by_key("room", node).to_vector().at(0).who);
     REQUIRE(net.on(node).claim(actor, "devices", "pump"));
     net.advance(1s);
   }
   net.heal();
   net.advance(20s);
   REQUIRE(net.on("a").count("devices") == 1);
-  CHECK((*net.on("a").list("devices").begin()).who().replica.name == (skew == 0s ? "b" : "a"));
+  CHECK(net.on("a").list("devices").to_vector().at(0).who.replica.name == (skew == 0s ? "b" : "a"));
 }
 
 TEST_CASE("a node's main may block, and reads its options from the config") {
@@ -192,7 +192,7 @@ TEST_CASE("leases, callbacks, rosters, flows and futures run on virtual time, in
 
 TEST_CASE("a resolved handle carries requests, and dies with its node") {
   lobbies net{2};
-  const auto far = *net.on("a").resolve((*net.on("a").get_by_key("room", "b").begin()).who());
+  const auto far = *net.on("a").resolve(net.on("a").get_by_key("room", "b").to_vector().at(0).who);
   std::int32_t reply = 0;
   net.system("a").spawn([&](caf::event_based_actor* self) {
     send_request(self, caf::actor_cast<caf::actor>(far), 4).then([&](std::int32_t x) {

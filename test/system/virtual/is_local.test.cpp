@@ -52,11 +52,11 @@ TEST_CASE("is_local: a handler can ask, also while its shard restarts, and old p
   REQUIRE(peer.track(net.idle("a"), "room", "bob"));
   net.advance(5s);
   REQUIRE(lobby.track(net.idle("b"), "room", "ada"));
-  const auto before = (*lobby.list("room").begin()).who();
+  const auto before = lobby.list("room").to_vector().at(0).who;
   crash_later(lobby.shard(0));
   net.advance(5s);
   CHECK(log == "bob ada! bob ada! ");
-  REQUIRE((*lobby.list("room").begin()).who() != before);
+  REQUIRE(lobby.list("room").to_vector().at(0).who != before);
   CHECK(lobby.is_local(before));
 }
 
