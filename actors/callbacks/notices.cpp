@@ -1,11 +1,11 @@
 #include "actors/callbacks/notices.hpp"
 
 #include "actors/callbacks/callbacks.hpp"
-#include "base/log_throttle.hpp"
 #include "base/platform.hpp"
 #include "base/safe_text.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/simulator.hpp"
+#include "cluster/runtime/user_code.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -25,8 +25,6 @@ using clock = std::chrono::steady_clock;
 constexpr std::size_t most_waiting = 1024;
 constexpr std::size_t most_remembered = 1024;
 constexpr auto say_again = 60s;
-/// Of a program that chose no sink, so that an endless series of different notices ends.
-constexpr std::size_t most_unasked = 100;
 
 struct target {
   target(notice_sink f, bool to_caf_log, bool by_program = true)
@@ -46,13 +44,9 @@ void say_on_stderr(const notice& x) { platform::write_standard_error(to_string(x
 
 /// The sink of a program that chose none.
 target unasked() {
-  auto write = [said = std::size_t{0}](const notice& x) mutable {
-    if (said < most_unasked || x.ends) say_on_stderr(x);
-    if (++said != most_unasked) return;
-    notice last;
-    last.what = "notices_lost";
-    last.text = "further notices are not shown: call rollcall::send_notices_to_stderr";
-    say_on_stderr(last);
+  auto write = [log = actors::default_log{}](const notice& x) mutable {
+    const auto now = std::chrono::floor<cluster::instant>(clock::now().time_since_epoch());
+    if (const auto line = log.line_for(x, now); !line.empty()) platform::write_standard_error(line);
   };
   return {std::move(write), false, false};
 }
@@ -63,7 +57,6 @@ struct notice_state {
   std::weak_ptr<actors::callback_queue> queue; ///< exists while notices wait in it
   std::vector<std::weak_ptr<actors::callback_gate>> replaced; ///< sinks that may still run
   log_throttle told{say_again, log_throttle::no_quota, most_remembered};
-  log_throttle told_once{cluster::instant::max(), log_throttle::no_quota, most_remembered};
   std::uint64_t lost = 0;
 
   static notice_state& get() {
@@ -74,7 +67,7 @@ struct notice_state {
   /// Requires the mutex. Returns false if an equal notice was sent lately.
   bool news(const notice& x) {
     const auto key = x.what + '\n' + x.node + '\n' + x.tracker + '\n' + x.text;
-    return (to->chosen || x.ends ? told : told_once).news(key, clock::now());
+    return told.news(key, clock::now());
   }
 };
 
@@ -207,6 +200,26 @@ void notify(notice x, bool needs_action) {
 void notify_misuse(std::string node, std::string tracker, std::string text) {
   notify({notice_level::warning, "misuse", errc::none, std::move(node), std::move(tracker),
           std::move(text)});
+}
+
+bool call_or_log(const std::string& node, const std::string& tracker, const char* callback_name,
+                 const std::function<void()>& callback) {
+  const auto thrown = call_user_code(callback);
+  if (thrown)
+    notify({notice_level::error, "callback_failed", errc::none, node, tracker,
+            std::string{callback_name} + " threw an exception: " + *thrown});
+  return !thrown;
+}
+
+std::string default_log::line_for(const notice& x, cluster::instant now) {
+  if (x.ends) return to_string(x) + "\n";
+  const bool was_dropping = std::exchange(is_dropping_, !quota_.allows(now));
+  if (!is_dropping_) return to_string(x) + "\n";
+  if (was_dropping) return {};
+  notice lost;
+  lost.what = "notices_lost";
+  lost.text = "further notices of this minute are not shown: call rollcall::send_notices_to_stderr";
+  return to_string(lost) + "\n";
 }
 
 } // namespace actors

@@ -6,11 +6,11 @@
 //     rollcall::send_notices_to_caf_log();       // of the actor system concerned
 //
 // The process has one sink; the last call sets it. A program that calls none of these functions
-// writes warnings and errors to stderr, each one once, so that it says why it is alone: a wrong
-// seed, another cluster name. To be silent, call `send_notices_to(nullptr)`; a notice with `ends`
-// set is still written to stderr: a program that has left its cluster, or that cannot end, must
-// not be silent. A sink gets an equal notice at most once a minute. Observers of trackers and
-// nodes get every event.
+// writes warnings and errors to stderr, at most 100 a minute, so that it says why it is alone: a
+// wrong seed, another cluster name. To be silent, call `send_notices_to(nullptr)`; a notice with
+// `ends` set is still written to stderr: a program that has left its cluster, or that cannot end,
+// must not be silent. An equal notice comes at most once a minute. Observers of trackers and nodes
+// get every event.
 //
 // Thread-safety: any thread. The sink is called from a thread for callbacks
 // (subscription.hpp), one call at a time and in order. At most 1024 notices wait; more

@@ -34,3 +34,17 @@ TEST_CASE("send_notices_to_stderr writes the notices of that level and above", "
   CHECK(has_arrived);
   CHECK(written().find("minor") == std::string::npos);
 }
+
+TEST_CASE("the default log drops notices only for the rest of a minute", "[stderr-notices]") {
+  rollcall::actors::default_log log;
+  rollcall::notice x;
+  x.what = "minor";
+  const std::string line = "rollcall: warning minor\n";
+  for (const auto minute : {0min, 1min, 2min}) {
+    for (int i = 0; i < 100; ++i) REQUIRE(log.line_for(x, minute) == line);
+    CHECK(log.line_for(x, minute + 1s).starts_with("rollcall: warning notices_lost: "));
+    CHECK(log.line_for(x, minute + 59s).empty());
+  }
+  x.ends = true;
+  CHECK(log.line_for(x, 2min + 59s) == line);
+}
