@@ -14,6 +14,8 @@ namespace {
 struct callbacks {
   subscription_callbacks subscription;
   event_callback event;
+  std::string node;
+  std::string tracker;
 };
 
 /// Events have no credit: beyond this number of waiting events, new ones are dropped.
@@ -46,7 +48,8 @@ public:
         [this](const event_msg& x) {
           if (queue_->waiting() >= most_waiting_events) return;
           queue_->push([what = what_, x] {
-            if (what->event) what->event(x.event);
+            if (what->event)
+              call_or_log(what->node, what->tracker, "an observer", [&] { what->event(x.event); });
           });
         },
         [](const call_msg& x) { x.run(); },
@@ -72,8 +75,8 @@ private:
   caf::delegated<void> run(std::function<void()> f) {
     auto& request = *current_mailbox_element();
     const caf::weak_actor_ptr shard{request.mid.is_request() ? request.sender.get() : nullptr};
-    queue_->push([f = std::move(f), shard, response = request.mid.response_id()] {
-      f();
+    queue_->push([f = std::move(f), what = what_, shard, response = request.mid.response_id()] {
+      call_or_log(what->node, what->tracker, "the callback of a subscription", f);
       if (const auto to = shard.lock())
         to->get()->enqueue(compat::make_element(nullptr, response, caf::message{}), nullptr);
     });
@@ -94,6 +97,8 @@ callback_worker callback_workers::spawn(caf::actor_system& system, subscription_
   auto what = std::make_shared<callbacks>();
   what->subscription = std::move(x);
   what->event = std::move(on_event);
+  what->node = node_;
+  what->tracker = tracker_;
   callback_worker result;
   result.queue = callback_queue::make(what);
   if (!result.queue) return result;
@@ -102,11 +107,7 @@ callback_worker callback_workers::spawn(caf::actor_system& system, subscription_
   result.actor = system.spawn<callback_actor>(weak_from_this(), key, result.queue, *what);
   what.reset(); // now only the queue owns it
   result.queue->on_close(
-      [actor = caf::weak_actor_ptr{actor_cast<caf::strong_actor_ptr>(result.actor).get()},
-       name = tracker_, node = node_](const std::string& thrown) {
-        if (!thrown.empty())
-          notify({notice_level::error, "callback_failed", errc::none, node, name,
-                  "a callback threw an exception, so its subscription has ended: " + thrown});
+      [actor = caf::weak_actor_ptr{actor_cast<caf::strong_actor_ptr>(result.actor).get()}] {
         if (const auto strong = actor.lock())
           caf::anon_send_exit(caf::actor_cast<caf::actor>(strong), caf::exit_reason::user_shutdown);
       });

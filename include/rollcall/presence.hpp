@@ -94,8 +94,7 @@ struct leave : presence {
 
 /// A presence that joined.
 struct join : presence {
-  /// No presence was in the topic under this key before. It is set for handlers and followers.
-  /// Other subscribers must ask for it with `selector::first_and_last`.
+  /// No presence was in the topic under this key before.
   bool first = false;
 };
 

@@ -17,7 +17,8 @@
 // callback captures must live until `cancel`, or the tracker's `stop`, has returned. For
 // subscriptions of actors see messages.hpp.
 //
-// Errors: a callback that throws ends its subscription, and a notice says so (notices.hpp).
+// Errors: an exception of a callback is reported as the notice `callback_failed` (notices.hpp).
+// Later calls come as usual.
 #pragma once
 
 #include "rollcall/messages.hpp"
@@ -38,15 +39,16 @@ namespace rollcall {
 struct selector {
   selection what = selection::all;
   std::string text{}; ///< the topic, or the prefix
-  /// Set `join::first` and `leave::last`.
-  bool first_and_last = false;
+  /// Turn it off if you need neither `join::first` nor `leave::last`. That saves the shard a search
+  /// in the topic for each leave.
+  bool first_and_last = true;
 };
 
 inline selector on_topic(std::string topic) { return {selection::topic, std::move(topic)}; }
 inline selector on_prefix(std::string prefix) { return {selection::prefix, std::move(prefix)}; }
 inline selector on_all() { return {}; }
 
-/// Either may be empty. An exception ends the subscription.
+/// Either may be empty.
 struct subscription_callbacks {
   /// The present state of a shard. It replaces all earlier calls for this shard.
   std::function<void(std::uint32_t shard, const std::vector<presence>&)> state{};
@@ -75,7 +77,7 @@ public:
   subscription() = default;
 
   std::uint64_t id() const noexcept { return id_; }
-  /// Returns false once it has ended: by `cancel`, by an exception, or with its tracker or node.
+  /// Returns false once it has ended: by `cancel`, or with its tracker or node.
   bool active() const;
 
   /// Waits for the running callback. After it returns, no callback runs or begins, and

@@ -74,7 +74,6 @@ struct kind {
   void (world::*trigger)();
   /// Stops the tracker or the node. Null if the callback outlives them.
   bool (*stop_source)(world&);
-  bool survives_exception;
   bool reports_exception = true;
   bool destroys_captures = true;
 };
@@ -118,34 +117,33 @@ const kind kinds[] = {
        return canceller(w.tracker.subscribe(rollcall::on_all(),
                                             {.diff = [f = std::move(f)](auto, auto&) { f(); }}));
      },
-     &world::join, stop_tracker, false},
+     &world::join, stop_tracker},
     {"tracker observer",
      [](world& w, action f) {
        return canceller(w.tracker.observe([f = std::move(f)](auto&) { f(); }));
      },
-     &world::fail_handler, stop_tracker, false},
+     &world::fail_handler, stop_tracker},
     {"node observer",
      [](world& w, action f) {
        return canceller(w.node().observe([f = std::move(f)](auto& x) {
          if (x.kind == rollcall::cluster_event_kind::peer_up) f();
        }));
      },
-     &world::connect_peer, [](world& w) { return static_cast<bool>(w.node().stop()); }, false},
+     &world::connect_peer, [](world& w) { return static_cast<bool>(w.node().stop()); }},
     {"roster subscriber, by unsubscribe", attach_roster_subscriber<true>, &world::join,
-     stop_tracker, true},
-    {"roster subscriber, by stop", attach_roster_subscriber<false>, &world::join, stop_tracker,
-     true},
+     stop_tracker},
+    {"roster subscriber, by stop", attach_roster_subscriber<false>, &world::join, stop_tracker},
     // A roster keeps its handler, because `list` calls it even after `stop`.
     {"roster fetch", attach_roster_handler<&calling_handler::on_fetch>, &world::join, stop_tracker,
-     true, true, false},
+     true, false},
     {"roster handle_metas", attach_roster_handler<&calling_handler::on_metas>, &world::join,
-     stop_tracker, true, true, false},
+     stop_tracker, true, false},
     {"notice sink",
      [](world&, action f) -> action {
        rollcall::send_notices_to([f = std::move(f)](auto&) { f(); });
        return [] { rollcall::send_notices_to(nullptr); };
      },
-     &world::fail_handler, nullptr, true, false},
+     &world::fail_handler, nullptr, false},
 };
 
 const kind& each_kind() { return kinds[GENERATE(range(std::size_t{0}, std::size(kinds)))]; }
@@ -195,13 +193,8 @@ TEST_CASE("a callback of any kind may throw anything") {
     REQUIRE(eventually([&] { return !w.notices->get().empty(); }));
     CHECK_THAT(w.notices->get()[0], ContainsSubstring(of_caf ? "bad_key: ouch" : "of type int"));
   }
-  if (k.survives_exception) {
-    (w.*k.trigger)();
-    CHECK(eventually([&] { return calls > 1; }));
-  } else {
-    witness_an_event(w, k);
-    CHECK(calls == 1);
-  }
+  (w.*k.trigger)();
+  CHECK(eventually([&] { return calls > 1; }));
   cancel();
 }
 
