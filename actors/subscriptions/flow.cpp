@@ -35,8 +35,17 @@ using flow_link = std::shared_ptr<flow_subscription*>;
 /// Runs in the observer's actor, and holds the items until the observer requests them.
 class flow_subscription final : public caf::flow::subscription::impl_base {
 public:
-  flow_subscription(caf::flow::coordinator* parent, caf::flow::observer<presence_event> out)
-      : parent_(parent), out_(std::move(out)), link_(std::make_shared<flow_subscription*>(this)) {}
+  flow_subscription(caf::flow::coordinator* parent, caf::scheduled_actor& owner,
+                    caf::flow::observer<presence_event> out)
+      : parent_(parent),
+        owner_(&owner),
+        keeps_owner_(owner.ctrl()),
+        out_(std::move(out)),
+        link_(std::make_shared<flow_subscription*>(this)) {
+    parent_->delay_fn([link = link_] { // An actor has no behavior while it starts.
+      if (*link != nullptr) (*link)->release_owner_with_behavior();
+    });
+  }
   ~flow_subscription() override { unsubscribe(); }
 
   const flow_link& link() const noexcept { return link_; }
@@ -51,6 +60,7 @@ public:
   }
 
   void add(presence_event x) {
+    release_owner_with_behavior(); // It may have waited for a response first.
     waiting_.push_back(std::move(x));
     emit_soon();
   }
@@ -62,6 +72,12 @@ public:
   }
 
 private:
+  /// An actor without a behavior exists only for its flows, so nobody has a reason to keep its
+  /// handle. Any other actor ends with its last handle, as a follower does.
+  void release_owner_with_behavior() {
+    if (owner_->has_behavior()) keeps_owner_ = nullptr;
+  }
+
   /// An observer must not be called from inside its own call of `request`.
   void emit_soon() {
     if (std::exchange(emitting_, true)) return;
@@ -99,11 +115,14 @@ private:
   void unsubscribe() {
     *link_ = nullptr;
     waiting_.clear();
+    keeps_owner_ = nullptr;
     if (const auto x = std::exchange(subscriber_, nullptr))
       caf::anon_send_exit(x, caf::exit_reason::user_shutdown);
   }
 
   caf::flow::coordinator* parent_;
+  caf::scheduled_actor* owner_;
+  caf::strong_actor_ptr keeps_owner_;
   caf::flow::observer<presence_event> out_; // null after the end
   flow_link link_;
   caf::actor subscriber_;
@@ -116,8 +135,8 @@ private:
 /// The actor that the tracker knows as the subscriber. The subscription ends when it exits.
 class flow_subscriber final : public caf::event_based_actor {
 public:
-  flow_subscriber(caf::actor_config& cfg, caf::actor source, selector what,
-                  caf::flow::coordinator_ptr owner, flow_link link)
+  flow_subscriber(caf::actor_config& cfg, caf::actor source, selector what, caf::actor_addr owner,
+                  flow_link link)
       : event_based_actor(cfg),
         source_(std::move(source)),
         what_(std::move(what)),
@@ -152,7 +171,6 @@ public:
     in_owner([reason = result_.value_or(make_error(errc::shutting_down))](flow_subscription& x) {
       x.finish(reason);
     });
-    owner_.reset();
     source_watch_.reset();
   }
 
@@ -190,7 +208,9 @@ private:
 
   template <class F>
   void in_owner(F f) {
-    owner_->schedule_fn([link = link_, f = std::move(f)] {
+    const auto owner = caf::actor_cast<caf::strong_actor_ptr>(owner_);
+    if (!owner) return;
+    static_cast<caf::scheduled_actor*>(owner->get())->schedule_fn([link = link_, f = std::move(f)] {
       if (*link != nullptr) f(**link);
     });
   }
@@ -198,7 +218,7 @@ private:
   caf::actor source_;
   std::shared_ptr<void> source_watch_;
   selector what_;
-  caf::flow::coordinator_ptr owner_;
+  caf::actor_addr owner_;
   flow_link link_;
   std::deque<caf::response_promise> unanswered_; // in the order of the items
   std::optional<caf::error> result_;
@@ -207,15 +227,15 @@ private:
 
 class presence_flow final : public caf::flow::op::cold<presence_event> {
 public:
-  presence_flow(caf::flow::coordinator* parent, caf::actor_system& system, caf::actor source,
+  presence_flow(caf::flow::coordinator* parent, caf::scheduled_actor& owner, caf::actor source,
                 selector what)
-      : cold(parent), system_(&system), source_(std::move(source)), what_(std::move(what)) {}
+      : cold(parent), owner_(&owner), source_(std::move(source)), what_(std::move(what)) {}
 
   caf::disposable subscribe(caf::flow::observer<presence_event> out) override {
     if (!source_) return fail_subscription(out, make_error(errc::no_such_tracker));
-    auto x = parent_->add_child(std::in_place_type<flow_subscription>, out);
-    x->set_subscriber(system_->spawn<flow_subscriber>(
-        source_, what_, caf::flow::coordinator_ptr{parent_}, x->link()));
+    auto x = parent_->add_child(std::in_place_type<flow_subscription>, *owner_, out);
+    x->set_subscriber(
+        owner_->system().spawn<flow_subscriber>(source_, what_, owner_->address(), x->link()));
     parent_->watch(
         x->as_disposable()); // the actor runs while the flow does, and disposes it on exit
     out.on_subscribe(caf::flow::subscription{x});
@@ -223,7 +243,7 @@ public:
   }
 
 private:
-  caf::actor_system* system_;
+  caf::scheduled_actor* owner_;
   caf::actor source_;
   selector what_;
 };
@@ -236,8 +256,8 @@ namespace rollcall {
 
 caf::flow::observable<presence_event> detail::make_presence_flow(caf::scheduled_actor* self,
                                                                  caf::actor source, selector what) {
-  return self->add_child_hdl(std::in_place_type<actors::presence_flow>, self->system(),
-                             std::move(source), std::move(what));
+  return self->add_child_hdl(std::in_place_type<actors::presence_flow>, *self, std::move(source),
+                             std::move(what));
 }
 
 } // namespace rollcall

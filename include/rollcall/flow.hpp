@@ -80,6 +80,9 @@ bool inspect(Inspector& f, presence_event& x) {
 /// actor exits. The flow completes when the tracker stops. It fails with the error of
 /// `subscribe_msg`, with the exit reason of a tracker that has failed, or with CAF's error for a
 /// lost connection.
+///
+/// An actor with a behavior still ends with its last handle. An actor without one runs as long as
+/// its flows.
 template <class... Signatures>
 [[nodiscard]] caf::flow::observable<presence_event>
 subscribe_flow(caf::scheduled_actor* self, const caf::typed_actor<Signatures...>& source,

@@ -3,7 +3,7 @@
 
 #if !ROLLCALL_CAF_0
 
-#  include "test/actors/fixture.hpp"
+#  include "test/actors/virtual_nodes.hpp"
 #  include "test/matchers.hpp"
 
 #  include <caf/io/middleman.hpp>
@@ -128,6 +128,46 @@ TEST_CASE("the subscription of a flow ends with its observer or its actor") {
   else
     caf::anon_mail(how).send(c.actor);
   CHECK(has_subscriptions(t, 0));
+}
+
+TEST_CASE("a flow does not keep an actor with a behavior online") {
+  const bool waits_for_its_track = GENERATE(false, true);
+  virtual_nodes net;
+  const auto t = net.started("a", {});
+  REQUIRE(rollcall::wait_until_ready(t));
+  auto session = net.system("a").spawn([=](caf::event_based_actor* self) {
+    const caf::behavior online{[](std::int32_t) {}};
+    rollcall::subscribe_flow(self, t).for_each([](const presence_event&) {});
+    rollcall::send_request(self, t, rollcall::track_msg{self->address(), "room", "ada"})
+        .then([=](const rollcall::track_reply&) {
+          self->become(online);
+          rollcall::own_presence{self, t}.set("hall", "ada");
+        });
+    return waits_for_its_track ? caf::behavior{} : online;
+  });
+  net.advance(1s);
+  REQUIRE(t.count_presences() == 2);
+  session = nullptr;
+  net.advance(1s);
+  CHECK(t.count_presences() == 0);
+  CHECK(t.stats()->subscriptions == 0);
+}
+
+TEST_CASE("an actor without a behavior runs as long as its flow, also without a handle") {
+  lines seen;
+  virtual_nodes net;
+  const auto t = net.started("a", {});
+  REQUIRE(rollcall::wait_until_ready(t));
+  net.system("a").spawn([&](caf::event_based_actor* self) {
+    rollcall::subscribe_flow(self, t).for_each([&](const presence_event& x) {
+      seen.push_back(x.state ? "state" : rollcall::to_string(x.changes->at(0).joins.at(0)));
+    });
+  });
+  net.advance(10s);
+  REQUIRE(t.track_lease("room", "ada", {}, 1h));
+  net.advance(1s);
+  REQUIRE(seen.size() == 2);
+  CHECK_THAT(seen[1], ContainsSubstring(", first"));
 }
 
 TEST_CASE("a flow fails with the reason why it cannot subscribe") {
