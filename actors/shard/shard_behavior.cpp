@@ -1,5 +1,6 @@
 // Connects a shard to its mailbox. CAF's templates make this file slow to compile, so it only
 // routes messages.
+#include "actors/callbacks/notices.hpp"
 #include "actors/shard/shard.hpp"
 #include "cluster/runtime/user_code.hpp"
 
@@ -22,6 +23,23 @@ work_kind kind_of(const timer_msg& message) {
   const auto* which = std::get_if<task>(&message.what);
   const bool counts = which != nullptr && (*which == task::take_acks || *which == task::probe);
   return counts ? work_kind::bookkeeping : work_kind::internal;
+}
+
+/// CAF responds with this error if the receiver's behavior has no handler for the request.
+bool found_no_handler(caf::mailbox_element& response) {
+  const auto& content = response.content();
+  return consists_of<caf::error>(content)
+         && compat::is_caf_error(content.get_as<caf::error>(0), caf::sec::unexpected_message);
+}
+
+void report_missing_handler(const tracker_state& home, const subscriber& who) {
+  if (who.is_follower())
+    return who.claim->follower->fail(
+        make_error(errc::not_delivered, "the follower's behavior has no handler for diff_msg: "
+                                        "handle it in every behavior, or call follow later"));
+  notify_misuse(home.node_name(), home.name(),
+                "a subscriber has missed a message, because its behavior has no handler for it: "
+                "handle state_msg and diff_msg in every behavior, or subscribe later");
 }
 
 } // namespace
@@ -153,11 +171,19 @@ compat::enqueued shard::enqueue_as(work_kind kind, caf::mailbox_element_ptr elem
 compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::executor* context) {
   if (cluster::rejects_blocking_sender(*element)) return compat::enqueued(false);
   if (const auto number = compat::response_number(*element)) {
+    const auto unhandled = [this, request = *number] {
+      if (const auto* who = subscribers_.receiver_of(request)) report_missing_handler(*home_, *who);
+      if (subscribers_.collect_ack(request)) timers_.post(task::take_acks);
+    };
     timer_msg message{task::take_acks};
     if (auto response = requests_.intercept(*element))
       message.what = std::move(*response);
     else if (key_messenger::is_ask(*number))
       message.what = response_arrived{*number, compat::take_content(*element)};
+    else if (found_no_handler(*element))
+      return enqueue(compat::make_element(nullptr, caf::make_message_id(),
+                                          call_msg{unhandled, work_kind::bookkeeping}),
+                     context);
     else if (!subscribers_.collect_ack(*number))
       return compat::enqueued(true);
     element = compat::make_element(nullptr, caf::make_message_id(), std::move(message));

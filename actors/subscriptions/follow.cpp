@@ -13,6 +13,7 @@ namespace rollcall {
 
 /// What the `subscription` of a follower names. The shards own it, through their claim.
 class actors::following final : public callback_gate,
+                                public follower_handle,
                                 public std::enable_shared_from_this<following> {
 public:
   following(std::shared_ptr<dependents> of_tracker, const caf::scheduled_actor& self,
@@ -39,6 +40,13 @@ public:
     home->start()->wait([me = shared_from_this(), topics](const caf::error& /*failure*/) {
       me->subscribe_now(topics);
     });
+  }
+
+  void fail(const caf::error& why) override {
+    const auto home = dependents_->running_tracker();
+    if (!home || !is_open()) return;
+    close();
+    end_rejected(*home, who_, why);
   }
 
 private:
@@ -76,8 +84,7 @@ private:
       return cluster::send_after(presence_plan::first_pause, tracker,
                                  caf::make_message(std::move(again)));
     }
-    close();
-    end_rejected(*home, who_, why);
+    fail(why);
   }
 
   void unsubscribe() const {
@@ -111,14 +118,14 @@ subscription add_follower(const caf::scheduled_actor& self, const detail::any_tr
 
 } // namespace
 
-subscription follow(caf::scheduled_actor* self, const detail::any_tracker& lobby,
+subscription follow(detail::follower_self self, const detail::any_tracker& lobby,
                     const selector& topics) {
-  return add_follower(*self, lobby, topics, std::nullopt);
+  return add_follower(*self.actor, lobby, topics, std::nullopt);
 }
 
-subscription follow_every(caf::scheduled_actor* self, const detail::any_tracker& lobby,
+subscription follow_every(detail::follower_self self, const detail::any_tracker& lobby,
                           const selector& topics, millis interval) {
-  return add_follower(*self, lobby, topics, interval);
+  return add_follower(*self.actor, lobby, topics, interval);
 }
 
 } // namespace rollcall

@@ -206,6 +206,11 @@ void subscriber_feed::await_acks() {
   if (!std::exchange(awaits_acks_, true) && acks_.set_awaited(true)) on_acks_();
 }
 
+const subscriber* subscriber_feed::receiver_of(std::uint64_t number) {
+  const auto message = in_flight_.find(number);
+  return message == in_flight_.end() ? nullptr : subscriptions_.find(message->second.subscription);
+}
+
 std::vector<std::uint64_t> subscriber_feed::take_acks(millis now) {
   return_credit(now);
   return std::exchange(caught_up_, {});

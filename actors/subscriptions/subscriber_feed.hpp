@@ -95,6 +95,9 @@ public:
   /// Collects the response to the numbered request. If the result is true, the caller must
   /// arrange for a call of `take_acks`.
   bool collect_ack(std::uint64_t number) { return acks_.add(number); }
+  /// Returns who has got the numbered request, unless it is acknowledged or the subscription has
+  /// ended.
+  const subscriber* receiver_of(std::uint64_t number);
   /// Returns the credit for all collected responses. The result lists the subscriptions that
   /// have missed diffs and are ready for `resync`.
   std::vector<std::uint64_t> take_acks(millis now);

@@ -52,6 +52,16 @@ private:
   std::vector<std::uint64_t> counts_;
 };
 
+/// What a shard knows of the result of `follow`.
+class follower_handle {
+public:
+  /// Ends the subscription, and sends its actor an exit message. Does nothing after `cancel`.
+  virtual void fail(const caf::error&) = 0;
+
+protected:
+  ~follower_handle() = default;
+};
+
 /// The ID stays in use until the claim is cancelled or destroyed. The shards share it.
 struct subscription_claim {
   enum class status : std::uint8_t { pending, confirmed, cancelled };
@@ -68,7 +78,7 @@ struct subscription_claim {
   /// Cancelled subscriptions of this subscriber and ID that may still send: their keys and shards.
   std::vector<std::pair<std::uint64_t, std::optional<std::size_t>>> predecessors{};
   /// Is set if the subscriber gets only diffs. It keeps the result of `follow` active.
-  std::shared_ptr<void> follower{};
+  std::shared_ptr<follower_handle> follower{};
   std::chrono::milliseconds interval{0}; ///< Is positive for `follow_every`.
   mutable resync_counts resyncs{};
 };

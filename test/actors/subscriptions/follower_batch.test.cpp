@@ -23,7 +23,10 @@ struct followed_room {
     const auto claim = std::make_shared<rollcall::actors::subscription_claim>();
     const auto id = subscriptions.size() + 1;
     claim->id = own_id == 0 ? id : own_id;
-    claim->follower = std::make_shared<char>();
+    struct handle final : rollcall::actors::follower_handle {
+      void fail(const caf::error& /*why*/) override {}
+    };
+    claim->follower = std::make_shared<handle>();
     claim->state = rollcall::actors::subscription_claim::status::confirmed;
     feed.add({id, reader->address(), rollcall::selection::topic, "room", false, {}, {}, claim});
     feed.settle(id);

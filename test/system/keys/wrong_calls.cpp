@@ -1,0 +1,28 @@
+// With WRONG_CALLS, the compiler must reject each mistake, or warn of it.
+#include <rollcall/rollcall.hpp>
+
+namespace rc = rollcall;
+
+using deaf_actor = rc::compat::typed_actor<caf::result<void>(bool)>;
+using listener_actor = rc::compat::extended<deaf_actor, caf::result<void>(rc::state_msg),
+                                            caf::result<void>(rc::diff_msg)>;
+
+std::size_t right_calls(listener_actor::pointer self, const rc::tracker& lobby) {
+  rc::follow(self, lobby, rc::on_all());
+  rc::follow_every(listener_actor::pointer_view{self}, lobby, rc::on_all(), rc::millis{1});
+  std::size_t bytes = 0;
+  for (const auto one : lobby.list("room")) bytes += one.key().size();
+  return lobby.subscribe_actor(listener_actor{self}, rc::on_all()) ? bytes : 0;
+}
+
+#ifdef WRONG_CALLS
+void wrong_calls(deaf_actor::pointer self, const rc::tracker& lobby) {
+  rc::send_request(self, lobby, rc::count_msg{"room"});
+  rc::send_request(self, lobby, rc::count_msg{"room"}, rc::millis{1});
+  lobby.list("room").begin();
+  lobby.list("room").lower_bound("ada");
+  lobby.list("room").upper_bound("ada");
+  rc::follow(self, lobby, rc::on_all());
+  static_cast<void>(lobby.subscribe_actor(deaf_actor{self}, rc::on_all()));
+}
+#endif
