@@ -1,14 +1,18 @@
 #include "rollcall/roster.hpp"
 
 #include "actors/messages/access.hpp"
-#include "actors/callbacks/callback_gate.hpp"
+#include "actors/messages/call.hpp"
+#include "actors/callbacks/callbacks.hpp"
 #include "actors/callbacks/notices.hpp"
 #include "actors/state/tracker_state.hpp"
 #include "actors/subscriptions/roster_reads.hpp"
 #include "actors/subscriptions/roster_subscribers.hpp"
 #include "actors/subscriptions/roster_table.hpp"
+#include "actors/subscriptions/unfetched_changes.hpp"
+#include "cluster/runtime/own_threads.hpp"
 #include "cluster/runtime/user_code.hpp"
 
+#include <algorithm>
 #include <mutex>
 #include <utility>
 
@@ -17,6 +21,30 @@ namespace rollcall {
 namespace {
 
 using locked_topic = actors::roster_reads::locked_topic;
+using actors::roster_changes;
+
+/// A database that is down gets few calls, and one that is back is soon noticed.
+constexpr millis refetch_pause{500};
+
+/// Lets a timer find the queue of a roster's callbacks, and keeps nothing of the program alive.
+struct feed_link {
+  std::mutex mutex;
+  std::optional<subscription> feed; ///< The first callback may run before it is set.
+};
+
+/// Calls the function after that pause, as one of the callbacks of the feed.
+void refetch_later(const shard_actor& supervisor, const std::shared_ptr<feed_link>& link,
+                   const std::function<void()>& refetch) {
+  if (!supervisor) return;
+  const auto push = [address = supervisor.address(), link, refetch] {
+    const std::lock_guard guard{link->mutex};
+    if (!link->feed) return refetch_later(caf::actor_cast<shard_actor>(address), link, refetch);
+    if (const auto gate = actors::access::gate_of(*link->feed))
+      std::static_pointer_cast<actors::callback_queue>(gate)->push(refetch);
+  };
+  cluster::send_after(refetch_pause, caf::actor_cast<caf::actor>(supervisor),
+                      caf::make_message(actors::call_msg{push}));
+}
 
 bool selected(const selector& what, std::string_view topic) {
   switch (what.what) {
@@ -48,7 +76,11 @@ roster_entries group_all(const Presences& all) {
 
 } // namespace
 
-roster_entries group(const std::vector<presence>& all) { return group_all(all); }
+roster_entries group(const std::vector<presence>& all) {
+  auto out = group_all(all);
+  for (auto& [key, entry] : out) std::ranges::sort(entry.metas, {}, &roster_meta::ref);
+  return out;
+}
 
 roster_entries group(const presence_list& all) {
   roster_entries out;
@@ -96,18 +128,12 @@ struct roster::impl {
     return fetch(topic, group(all));
   }
 
-  void report_exception(const char* who, const std::optional<std::string>& thrown) const {
-    if (thrown)
-      actors::notify({notice_level::warning, "callback_failed", errc::none, tracker.node_name(),
-                      tracker.name(),
-                      std::string{who} + " of a roster threw an exception: " + *thrown});
+  bool call_or_log(const char* who, const std::function<void()>& callback) const {
+    return actors::call_or_log(tracker.node_name(), tracker.name(), who, callback);
   }
 
   roster_entries fetch(const std::string& topic, roster_entries entries) const {
-    if (entries.empty()) return entries;
-    // The handler gets a copy, which is cheap, since metas are shared.
-    report_exception("fetch", call_user_code([&] { entries = handler->fetch(topic, entries); }));
-    return entries;
+    return entries.empty() ? roster_entries{} : handler->fetch(topic, std::move(entries));
   }
 
   class reporter;
@@ -117,7 +143,8 @@ struct roster::impl {
 /// the feed, whether the roster or its tracker was stopped.
 class roster::impl::reporter {
 public:
-  explicit reporter(std::shared_ptr<impl> x) : roster_(std::move(x)) {}
+  reporter(std::shared_ptr<impl> x, std::shared_ptr<feed_link> link)
+      : roster_(std::move(x)), link_(std::move(link)) {}
   ~reporter() {
     roster_->subscribers->cancel_all();
     for (const auto& topic : roster_->reported.topics()) {
@@ -134,25 +161,51 @@ public:
     const auto& source = roster_->tracker;
     const auto covers = [&](const std::string& topic) { return source.shard_of(topic) == shard; };
     const auto resync = roster_->resyncs_of(shard);
-    std::map<std::string, topic_diff> changes;
-    for (auto& one : roster_->reported.diff_to(all, covers)) std::swap(changes[one.topic], one);
-    std::map<std::string, topic_diff> undone;
+    unfetched_.erase_topics(covers); // The differences below include them.
+    std::map<std::string, roster_changes> changes;
+    for (auto& one : roster_->reported.diff_to(all, covers)) std::swap(changes[one.topic].net, one);
     for (const auto& topic : roster_->reads.topics()) {
       if (!covers(topic)) continue;
-      changes[topic].topic = topic;
-      locked_topic lock{roster_->reads, topic};
-      lock.forget(changes[topic]);
-      undone[topic] = lock.take_undone(resync, source.list(topic));
+      auto& [net, undone] = changes[topic];
+      net.topic = topic;
+      undone = locked_topic{roster_->reads, topic}.undone(resync, source.list(topic), net);
     }
-    for (const auto& [topic, one] : changes) report(one, undone[topic]);
+    for (const auto& [topic, one] : changes) report_or_hold(one.net, one.undone);
   }
 
   void report(const diff& changes) {
-    for (const auto& one : changes) report(one);
+    for (const auto& one : changes)
+      unfetched_.empty() ? report_or_hold(one) : report_or_hold(without_unfetched_keys(one));
   }
 
 private:
   static bool stopped() { return actors::callback_gate::current_call_is_cancelled(); }
+  static bool is_empty(const topic_diff& x) { return x.joins.empty() && x.leaves.empty(); }
+
+  topic_diff without_unfetched_keys(const topic_diff& x) {
+    const locked_topic lock{roster_->reads, x.topic};
+    return unfetched_.pass(x, [&lock](const ref& id) { return lock.has(id); });
+  }
+
+  void report_or_hold(const topic_diff& x, const topic_diff& undone = {}) {
+    if (report(x, undone)) return;
+    unfetched_.add({x, undone});
+    await_refetch();
+  }
+
+  void await_refetch() {
+    if (unfetched_.empty() || std::exchange(awaits_refetch_, true)) return;
+    // The queue runs no function after it has destroyed this object.
+    refetch_later(roster_->tracker.as_actor(), link_, [this] {
+      awaits_refetch_ = false;
+      for (bool has_succeeded = true; has_succeeded && !unfetched_.empty() && !stopped();) {
+        const auto [net, undone] = unfetched_.begin_attempt();
+        has_succeeded = report(net, undone);
+        unfetched_.end_attempt(has_succeeded);
+      }
+      await_refetch();
+    });
+  }
 
   roster_diff fetch(const topic_diff& x) const {
     roster_diff changes{x.topic, group_all(x.joins), group_all(x.leaves)};
@@ -161,19 +214,11 @@ private:
     return changes;
   }
 
-  void tell_subscribers(const roster_diff& changes) const {
-    for (const auto& to : roster_->subscribers->of_topic(changes.topic)) {
-      if (stopped()) return;
-      roster_->report_exception("a subscriber", to.gate->call([&] { (*to.callback)(changes); }));
-    }
-  }
-
-  static bool is_empty(const topic_diff& x) { return x.joins.empty() && x.leaves.empty(); }
-
   /// Adds both halves of each change that was undone. A diff's leaves precede its joins, so a visit
   /// needs two diffs, and an absence needs one.
-  void tell_subscribers(topic_diff x, const topic_diff& undone) const {
-    if (!undone.joins.empty()) tell_subscribers(fetch({x.topic, undone.joins, {}}));
+  std::vector<roster_diff> fetch(topic_diff x, const topic_diff& undone) const {
+    std::vector<roster_diff> result;
+    if (!undone.joins.empty()) result.push_back(fetch({x.topic, undone.joins, {}}));
     const auto add = [](auto& to, const auto& more) {
       for (const presence& one : more) to.push_back({one});
       std::ranges::sort(to, {}, &presence::ref);
@@ -181,27 +226,48 @@ private:
     add(x.leaves, undone.joins);
     add(x.leaves, undone.leaves);
     add(x.joins, undone.leaves);
-    tell_subscribers(fetch(x));
+    result.push_back(fetch(x));
+    return result;
   }
 
+  void tell_subscribers(const roster_diff& changes) const {
+    for (const auto& to : roster_->subscribers->of_topic(changes.topic)) {
+      if (stopped()) return;
+      (void)to.gate->call([&] {
+        roster_->call_or_log("a subscriber of a roster", [&] { (*to.callback)(changes); });
+      });
+    }
+  }
+
+  /// Returns false if `fetch` has thrown. Nothing is reported then.
   /// Only the subscribers get the changes in `undone`, since the handler has the whole topic.
-  void report(const topic_diff& x, const topic_diff& undone = {}) {
+  bool report(const topic_diff& x, const topic_diff& undone) {
+    roster_diff changes;
+    std::vector<roster_diff> with_undone;
+    const auto fetch_all = [&] {
+      if (!is_empty(undone)) with_undone = fetch(x, undone);
+      changes = fetch(x);
+    };
+    if (!roster_->call_or_log("fetch of a roster", fetch_all)) return false;
     {
       locked_topic lock{roster_->reads, x.topic};
       roster_->reported.apply(x);
       lock.forget(x);
+      lock.forget(undone);
     }
-    if (!is_empty(undone)) tell_subscribers(x, undone);
-    if (is_empty(x)) return;
-    const auto changes = fetch(x);
+    for (const auto& one : with_undone) tell_subscribers(one);
+    if (is_empty(x)) return true;
     if (is_empty(undone)) tell_subscribers(changes);
-    if (stopped()) return;
     const auto& now = roster_->reported.presences_of(x.topic);
     const auto handle = [&] { roster_->handler->handle_metas(x.topic, changes, now); };
-    roster_->report_exception("handle_metas", call_user_code(handle));
+    if (!stopped()) roster_->call_or_log("handle_metas of a roster", handle);
+    return true;
   }
 
   std::shared_ptr<impl> roster_;
+  std::shared_ptr<feed_link> link_;
+  actors::unfetched_changes unfetched_;
+  bool awaits_refetch_ = false;
 };
 
 expected<roster> roster::start(rollcall::tracker t, std::shared_ptr<roster_handler> handler,
@@ -214,11 +280,17 @@ expected<roster> roster::start(rollcall::tracker t, std::shared_ptr<roster_handl
   x.topics = topics;
   if (const auto thrown = call_user_code([&] { x.handler->init(); }))
     return make_error(errc::init_failed, *thrown);
-  const auto to = std::make_shared<impl::reporter>(result.impl_);
+  const auto link = std::make_shared<feed_link>();
+  const auto to = std::make_shared<impl::reporter>(result.impl_, link);
+  topics.first_and_last = false;
   auto feed = x.tracker.subscribe(
       std::move(topics),
       {.state = [to](std::uint32_t shard, const auto& all) { to->report_state(shard, all); },
        .diff = [to](std::uint32_t, const diff& changes) { to->report(changes); }});
+  {
+    const std::lock_guard guard{link->mutex};
+    link->feed = feed ? *feed : subscription{};
+  }
   if (!feed) return feed.error();
   x.feed = *feed;
   const auto claims = actors::access::state_of(x.tracker)->subscriptions().find({}, feed->id());

@@ -1,6 +1,7 @@
 #include "actors/subscriptions/roster_reads.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace rollcall::actors {
 
@@ -55,18 +56,21 @@ void roster_reads::locked_topic::forget(const topic_diff& reported) {
   for (const auto& x : reported.joins) topic_->second.changes.erase(x.ref);
 }
 
-topic_diff roster_reads::locked_topic::take_undone(std::uint64_t resync, const presence_list& now) {
+topic_diff roster_reads::locked_topic::undone(std::uint64_t resync, const presence_list& now,
+                                              const topic_diff& of_resync) const {
+  std::set<ref> in_diff;
+  for (const auto& x : of_resync.leaves) in_diff.insert(x.ref);
+  for (const auto& x : of_resync.joins) in_diff.insert(x.ref);
   std::vector<ref> listed;
   for (const auto x : now) listed.push_back(x.ref());
   std::ranges::sort(listed);
-  topic_diff undone{topic_->first, {}, {}};
+  topic_diff result{topic_->first, {}, {}};
   for (const auto& [id, x] : topic_->second.changes) {
-    const bool has_diff =
-        x.resyncs >= resync || std::ranges::binary_search(listed, id) == x.is_join;
-    if (!has_diff) x.is_join ? undone.joins.push_back({x.what}) : undone.leaves.push_back({x.what});
+    const bool has_diff = x.resyncs >= resync || in_diff.contains(id)
+                          || std::ranges::binary_search(listed, id) == x.is_join;
+    if (!has_diff) x.is_join ? result.joins.push_back({x.what}) : result.leaves.push_back({x.what});
   }
-  forget(undone);
-  return undone;
+  return result;
 }
 
 std::vector<std::string> roster_reads::topics() {

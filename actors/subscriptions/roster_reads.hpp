@@ -43,8 +43,11 @@ public:
                 const roster_metas& reported, std::uint64_t resyncs);
     /// Call it for each diff that is reported.
     void forget(const topic_diff&);
-    /// Returns the changes that were listed before that resync, and that `now` no longer shows.
-    topic_diff take_undone(std::uint64_t resync, const presence_list& now);
+    /// Returns true if a list has shown a change of that presence which is not reported yet.
+    bool has(const ref& x) const { return topic_->second.changes.contains(x); }
+    /// Returns the changes that were listed before that resync, and that neither `now` nor the diff
+    /// of the resync shows.
+    topic_diff undone(std::uint64_t resync, const presence_list& now, const topic_diff&) const;
 
   private:
     friend class roster_reads;

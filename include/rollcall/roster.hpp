@@ -24,8 +24,8 @@
 // `fetch` for diffs run one at a time; `fetch` for `list` and `get_by_key` runs in the
 // thread of the caller.
 //
-// Errors: an exception of `fetch`, `handle_metas` or a subscriber is reported as the notice
-// `callback_failed` (notices.hpp). The roster and the subscriber keep running.
+// Errors: an exception of `handle_metas`, of a subscriber, or of `fetch` for a diff is reported as
+// the notice `callback_failed` (notices.hpp). The roster and the subscriber keep running.
 #pragma once
 
 #include "rollcall/subscription.hpp"
@@ -81,8 +81,9 @@ public:
   /// Called before the first diff. If it throws, `start` returns `init_failed`.
   virtual void init();
   /// Enriches the entries of one topic. Called once for each list, and once for the joins
-  /// and once for the leaves of each diff. If it throws, the entries stay as they were.
-  /// May run in several threads at once.
+  /// and once for the leaves of each diff. May run in several threads at once.
+  /// If it throws, nothing is passed on. `list` and `get_by_key` let the exception through. The keys
+  /// of a diff are fetched again until that succeeds, and the changes of other keys overtake them.
   virtual roster_entries fetch(const std::string& topic, roster_entries entries);
   /// Called after the subscribers. `now`: the presences of the topic, with these changes.
   virtual void handle_metas(const std::string& topic, const roster_diff& changes,
@@ -149,7 +150,7 @@ private:
   roster value_;
 };
 
-/// Groups presences. Requires order of key, then ref.
+/// Groups presences by key.
 roster_entries group(const std::vector<presence>&);
 roster_entries group(const presence_list&);
 

@@ -20,10 +20,13 @@ TEST_CASE("a roster repeats only the listed changes that its new state has skipp
   roster_reads reads;
   roster_reads::locked_topic room{reads, "room"};
   REQUIRE(room.record({}, lobby.list("room"), {}, 1));
-  CHECK(room.take_undone(1, {}).joins.empty());
-  CHECK(room.take_undone(2, lobby.list("room")).joins.empty());
-  CHECK(room.take_undone(2, {}).joins.size() == 1);
-  CHECK(room.take_undone(3, {}).joins.empty());
+  CHECK(room.undone(1, {}, {}).joins.empty());
+  CHECK(room.undone(2, lobby.list("room"), {}).joins.empty());
+  const auto visit = room.undone(2, {}, {});
+  CHECK(visit.joins.size() == 1);
+  CHECK(room.undone(2, {}, visit).joins.empty());
+  room.forget(visit);
+  CHECK(room.undone(3, {}, {}).joins.empty());
 }
 
 } // namespace roster_read_tests

@@ -237,20 +237,6 @@ TEST_CASE_METHOD(fixture_of_roster,
   CHECK(heard.back().joins.at("d").extra == meta{{"n", handler->fetched}}); // in order
 }
 
-TEST_CASE_METHOD(fixture_of_roster, "roster: a fetch that throws adds nothing and loses nothing",
-                 "[roster]") {
-  struct throwing : rollcall::roster_handler {
-    roster_entries fetch(const std::string&, roster_entries) override {
-      throw std::runtime_error("no database");
-    }
-  };
-  auto r = start(std::make_shared<throwing>());
-  listen(r, "t");
-  REQUIRE(t.track(system.idle(), "t", "a"));
-  CHECK(nth(0).joins.count("a") == 1);
-  CHECK(r.list("t").count("a") == 1);
-}
-
 TEST_CASE_METHOD(fixture_of_roster, "roster: the start fails if init throws", "[roster]") {
   struct failing : rollcall::roster_handler {
     void init() override { throw std::runtime_error("not today"); }
