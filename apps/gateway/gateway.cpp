@@ -1,9 +1,11 @@
 #include "rollcall/gateway.hpp"
 
+#include "actors/callbacks/notices.hpp"
 #include "base/file_watch.hpp"
 #include "base/platform.hpp"
 #include "cluster/mesh/address.hpp"
 #include "cluster/runtime/caf_system.hpp"
+#include "cluster/runtime/system_end.hpp"
 #include "gateway/api/rest.hpp"
 #include "gateway/api/rest_bans.hpp"
 #include "gateway/api/rest_events.hpp"
@@ -101,6 +103,8 @@ struct server::impl {
   std::atomic<std::int64_t> certificate_ends{0}; ///< seconds since 1970; 0: no HTTPS
   publisher_credit credit;
   std::optional<exit_guard> at_exit;
+  std::shared_ptr<std::atomic<bool>> system_ends = std::make_shared<std::atomic<bool>>(false);
+  std::shared_ptr<void> system_end_watch;
 
   /// The files that can be read again while the gateway runs.
   struct files {
@@ -315,6 +319,12 @@ struct server::impl {
       check_web_sockets(shared);
       if (now >= warn_at) warn();
       shared.check_retiring();
+      if (system_ends->exchange(false)) // It waits for the actor of `peer_links`.
+        actors::notify({notice_level::warning, "forgotten", errc::none, shared.tracker.node_name(),
+                        shared.tracker.name(),
+                        "this gateway is still running, so the actor system cannot shut down: "
+                        "call stop() first, or declare the gateway after the actor system",
+                        true});
       if ((shared.callers.verifier || tls.context) && ++sweeps % sweeps_between_looks == 0)
         asio::post(shared.blocking, [this] {
           const std::lock_guard one_at_a_time{reading_files};
@@ -571,6 +581,9 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   if (const auto wrong = c.restore_bans()) return make_error(wrong.code, wrong.message);
   if (auto error = x->listen()) return error;
   const compat::caller_thread mine;
+  const auto postponed_end = cluster::postpone_system_end(system);
+  if (postponed_end)
+    x->system_end_watch = cluster::at_system_end(system, [ends = x->system_ends] { *ends = true; });
   auto links = peer_links::start(system, t, c.cluster, c);
   if (!links) return links.error();
   c.links = std::move(*links);

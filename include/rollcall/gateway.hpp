@@ -33,7 +33,8 @@ public:
   /// not_loopback, cannot_listen, bad_tls, other_system, limit_reached.
   static expected<std::unique_ptr<server>> start(caf::actor_system&, tracker, cluster_node,
                                                  gateway_options);
-  /// Calls `stop`.
+  /// Calls `stop`. The destructor of the actor system waits for that, and reports the notice
+  /// `forgotten`.
   ~server();
   server(const server&) = delete;
   server& operator=(const server&) = delete;
