@@ -90,13 +90,13 @@ presence_list::~presence_list() {
   if (snapshot_) snapshot_->unpin();
 }
 
-presence_list::iterator presence_list::begin() const { return from(first_, 0); }
+presence_list::iterator presence_list::begin() const& { return from(first_, 0); }
 
-presence_list::iterator presence_list::lower_bound(std::string_view key) const {
+presence_list::iterator presence_list::lower_bound(std::string_view key) const& {
   return from(crdt::search_key::before(key));
 }
 
-presence_list::iterator presence_list::upper_bound(std::string_view key) const {
+presence_list::iterator presence_list::upper_bound(std::string_view key) const& {
   return from(crdt::search_key::after(key));
 }
 

@@ -76,7 +76,8 @@ void run(const char* const* certificates) {
 
   // Host b finds the presence, connects, and asks by a message of the application.
   while (b.shops.count("shops") == 0) std::this_thread::sleep_for(10ms);
-  const auto at = (*b.shops.list("shops").begin()).meta()["port"].as_int().value_or(0);
+  const auto shops = b.shops.list("shops");
+  const auto at = (*shops.begin()).meta()["port"].as_int().value_or(0);
   auto remote =
       value(caf::openssl::remote_actor(b.system, "127.0.0.1", static_cast<std::uint16_t>(at)));
   caf::scoped_actor self{b.system};

@@ -239,7 +239,7 @@ TEST_CASE("empty topics are removed") {
   // A new topic can have the same name meanwhile.
   f.add(f.a, "topic77", "again");
   f.table->publish();
-  CHECK((*f.table->list("topic77").begin()).key() == "again");
+  CHECK(f.table->list("topic77").to_vector().at(0).key == "again");
   CHECK((*held.begin()).key() == "k");
 }
 

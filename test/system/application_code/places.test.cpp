@@ -338,7 +338,8 @@ TEST_CASE("a request that is delegated to a third node gets an error if it canno
     REQUIRE(find_tracker(net.system(home), "lobby")->track(actor, home, "ada"));
     net.advance(1s);
     const auto lobby = *find_tracker(net.system(client), "lobby");
-    return caf::actor_cast<caf::actor>(lobby.resolve((*lobby.list(home).begin()).who()).value());
+    return caf::actor_cast<caf::actor>(
+        lobby.resolve(lobby.list(home).to_vector().at(0).who).value());
   };
   const auto on_c = net.system("c").spawn(echo);
   const auto target = publish(on_c, "c", "b");

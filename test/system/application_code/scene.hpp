@@ -150,7 +150,7 @@ struct host {
   /// Returns a handle of the actor that has this key, which may be on another node.
   caf::actor resolve(const std::string& topic, const std::string& key) {
     REQUIRE(eventually([&] { return !lobby.get_by_key(topic, key).empty(); }));
-    const auto handle = lobby.resolve((*lobby.get_by_key(topic, key).begin()).who());
+    const auto handle = lobby.resolve(lobby.get_by_key(topic, key).to_vector().at(0).who);
     REQUIRE(handle);
     return caf::actor_cast<caf::actor>(*handle);
   }
