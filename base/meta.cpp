@@ -198,7 +198,7 @@ public:
 
   /// Returns the meta of a map that `map` has encoded with this result.
   meta finish(errc code) {
-    if (code == errc::none) return detail::meta_access::of_bytes(std::move(out));
+    if (code == errc::none) return detail::meta_access::of_bytes(out);
     return detail::meta_access::invalid(code, path.subject() + ' ' + problem);
   }
 
@@ -316,7 +316,7 @@ meta::meta(const meta_value& map) {
 
 std::string meta::why_text() const {
   if (valid()) return {};
-  return bytes_ ? *bytes_ : std::string{describe(why_)};
+  return bytes_ ? std::string(bytes_.get(), size_) : std::string{describe(why_)};
 }
 
 meta meta::from_bytes(std::string_view bytes) {
@@ -327,13 +327,11 @@ meta meta::from_bytes(std::string_view bytes) {
 
 meta meta::from_trusted_bytes(std::string_view bytes) {
   assert(crdt::check_map(bytes, bounds.max_meta_depth));
-  meta result;
-  if (bytes != crdt::empty_map) result.bytes_ = std::make_shared<const std::string>(bytes);
-  return result;
+  return meta_blocks{}.copy(bytes, 1);
 }
 
 std::string_view meta::bytes() const noexcept {
-  return bytes_ == nullptr || !valid() ? crdt::empty_map : std::string_view{*bytes_};
+  return bytes_ == nullptr || !valid() ? crdt::empty_map : std::string_view{bytes_.get(), size_};
 }
 
 // -- reading ------------------------------------------------------------------------

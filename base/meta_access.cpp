@@ -3,21 +3,25 @@
 #include "base/text.hpp"
 #include "rollcall/options.hpp"
 
+#include <algorithm>
 #include <memory>
-#include <utility>
 
 namespace rollcall {
 
-meta detail::meta_access::of_bytes(std::string bytes) {
-  meta result;
-  result.bytes_ = std::make_shared<const std::string>(std::move(bytes));
+meta detail::meta_access::of_bytes(std::string_view bytes) { return meta_blocks{}.copy(bytes, 1); }
+
+meta detail::meta_access::invalid(errc why, std::string_view message) {
+  auto result = of_bytes(message);
+  result.why_ = why;
   return result;
 }
 
-meta detail::meta_access::invalid(errc why, std::string message) {
-  meta result{why};
-  result.bytes_ = std::make_shared<const std::string>(std::move(message));
-  return result;
+void meta_blocks::add_block(std::size_t meta_bytes, std::size_t expected) {
+  // Later metas may be a little longer than this one.
+  const auto wanted = expected > 1 ? std::min(2 * meta_bytes * expected, max_block_bytes) : 0;
+  const auto size = wanted >= 2 * meta_bytes ? wanted : meta_bytes;
+  block_ = std::make_shared<char[]>(size);
+  free_ = size;
 }
 
 void field_path::prepend(std::string_view name) {

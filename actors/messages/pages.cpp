@@ -1,6 +1,7 @@
 #include "actors/messages/pages.hpp"
 
 #include "actors/messages/message_size.hpp"
+#include "crdt/table/presence_copier.hpp"
 
 #include <algorithm>
 
@@ -13,13 +14,14 @@ page_reply page_of(const presence_list& topic, const page_msg& request, std::siz
   std::size_t bytes = 0;
   constexpr std::uint64_t max_reserved = 256; // The page may end long before its limit.
   taken.reserve(std::min<std::uint64_t>({request.limit, topic.size(), max_reserved}));
+  crdt::presence_copier copier{taken};
   const auto end = topic.end();
   auto next = topic.upper_bound(request.after);
   for (; next != end; ++next) {
     const auto one = *next;
     const bool begins_key = taken.empty() || taken.back().key != one.key();
     if (begins_key && keys++ == request.limit) break;
-    bytes += encoded_size(taken.emplace_back(one.to_presence()));
+    bytes += encoded_size(copier.append(one));
     if (bytes > max_bytes && keys > 1) break;
   }
   page.more = next != end;

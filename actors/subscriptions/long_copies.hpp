@@ -4,6 +4,7 @@
 // A list is a snapshot, so the copy shows one moment, however long it takes.
 #pragma once
 
+#include "crdt/table/presence_copier.hpp"
 #include "rollcall/error.hpp"
 #include "rollcall/presence_list.hpp"
 
@@ -107,11 +108,12 @@ inline bool long_copies::work(job& x, std::size_t& budget) {
     x.made.reserve(total);
     if (!x.lists.empty()) x.at = x.lists.front().begin();
   }
+  crdt::presence_copier copier{x.made};
   while (x.list < x.lists.size()) {
     for (const auto end = x.lists[x.list].end(); x.at != end; ++x.at) {
       if (budget == 0) return false;
       --budget;
-      x.made.push_back((*x.at).to_presence());
+      copier.append(*x.at);
     }
     if (++x.list < x.lists.size()) x.at = x.lists[x.list].begin();
   }

@@ -8,6 +8,7 @@
 #include "rollcall/presence_list.hpp"
 
 #include "crdt/table/core.hpp"
+#include "crdt/table/presence_copier.hpp"
 #include "crdt/table/tree.hpp"
 
 #include <algorithm>
@@ -30,6 +31,15 @@ ref ref_of(const crdt::table_core& c, const crdt::record& r) noexcept {
   return {c.slices.replica(r.slice()).inc, r.dot()};
 }
 
+presence copy_of(presence_view x, meta_blocks& metas, std::size_t expected) {
+  return {std::string{x.topic()},
+          std::string{x.key()},
+          x.who(),
+          metas.copy(x.meta().bytes(), expected),
+          x.ref(),
+          x.prev_ref()};
+}
+
 } // namespace
 
 // -- presence_view -----------------------------------------------------------
@@ -47,13 +57,20 @@ const replica_id& presence_view::replica() const noexcept {
 }
 
 presence presence_view::to_presence() const {
-  auto bytes = record_->meta();
-  return {std::string{topic()},
-          std::string{key()},
-          who(),
-          bytes.empty() ? rollcall::meta{} : rollcall::meta::from_trusted_bytes(bytes),
-          ref(),
-          prev_ref()};
+  meta_blocks own;
+  return copy_of(*this, own, 1);
+}
+
+const presence& crdt::presence_copier::append(presence_view x) {
+  // The conversion builds the presence in its place, so that no string is moved.
+  struct in_place {
+    presence_view from;
+    meta_blocks& metas;
+    std::size_t expected;
+    // NOLINTNEXTLINE(google-explicit-constructor): only an implicit one elides the move
+    operator presence() const { return copy_of(from, metas, expected); }
+  };
+  return out_.emplace_back(in_place{x, metas_, out_.capacity() - out_.size()});
 }
 
 // -- presence_list -----------------------------------------------------------
@@ -138,7 +155,8 @@ presence_list::iterator presence_list::end() const noexcept { return {}; }
 std::vector<presence> presence_list::to_vector() const {
   std::vector<presence> out;
   out.reserve(size_);
-  for (auto p : *this) out.push_back(p.to_presence());
+  crdt::presence_copier copier{out};
+  for (auto p : *this) copier.append(p);
   return out;
 }
 

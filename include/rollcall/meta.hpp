@@ -319,7 +319,8 @@ private:
   friend struct detail::meta_access;
   explicit meta(errc why) : why_(why) {}
 
-  std::shared_ptr<const std::string> bytes_; // null: the empty map; if invalid: the error message
+  std::shared_ptr<const char> bytes_; // null: the empty map; if invalid: the error message
+  std::uint32_t size_ = 0;
   errc why_ = errc::none;
 };
 

@@ -1,9 +1,12 @@
 #include "actors/subscriptions/roster_table.hpp"
 
+#include "crdt/table/presence_table.hpp"
 #include "test/catch.hpp"
+#include "test/crdt/glibc_heap.hpp"
 
 #include <algorithm>
 #include <cstdint>
+#include <malloc.h>
 #include <random>
 #include <vector>
 
@@ -63,5 +66,47 @@ TEST_CASE("a new state of a shard becomes the diff to what a roster has reported
         == to_string(
             rollcall::topic_diff{"room", {rollcall::join{guest(4)}}, {{guest(1)}, {guest(3)}}}));
 }
+
+#ifdef ROLLCALL_GLIBC_HEAP
+TEST_CASE("a list shares the memory of its metas, but those that a roster keeps pin little") {
+  constexpr std::uint64_t listed = 32'000;
+  constexpr std::uint64_t one_stays_of = 32; // No two of those that stay share a block.
+  const auto table = std::make_shared<rollcall::crdt::presence_table>();
+  const auto slice = table->open_slice({"a", {1, 1}}, true);
+  const rollcall::meta data{{"name", "ada"}, {"status", "online"}};
+  for (std::uint64_t i = 1; i <= listed; ++i)
+    table->insert(slice, {i, "room", std::to_string(i), i, data.bytes()}, true);
+  table->publish();
+
+  const auto heap = [] {
+    return static_cast<double>(::mallinfo2().uordblks + ::mallinfo2().hblkhd);
+  };
+  // Returns the memory of the copies, and that of a roster once most of them have left.
+  const auto measure = [&](const auto& copy) {
+    const auto before = heap();
+    std::vector<rollcall::presence> state = copy(table->list("room"));
+    REQUIRE(state.size() == listed);
+    const auto of_copies = heap() - before;
+    roster_table roster;
+    for (const auto& one : state) roster.apply({"room", {rollcall::join{one}}, {}});
+    for (std::uint64_t i = 0; i < listed; ++i)
+      if (i % one_stays_of != 0) roster.apply({"room", {}, {{state[i]}}});
+    state = decltype(state){};
+    for (const auto& [key, all] : roster.presences_of("room")) REQUIRE(all.at(0).meta == data);
+    return std::pair{of_copies, heap() - before};
+  };
+  const auto [separate_copies, separate_roster] = measure([](const rollcall::presence_list& all) {
+    std::vector<rollcall::presence> copies;
+    copies.reserve(all.size());
+    for (const auto one : all) copies.push_back(one.to_presence());
+    return copies;
+  });
+  const auto [copies, roster] = measure([](const auto& all) { return all.to_vector(); });
+  CAPTURE(copies / listed, separate_copies / listed);
+  CAPTURE(roster * one_stays_of / listed, separate_roster * one_stays_of / listed);
+  CHECK(copies < 0.9 * separate_copies);
+  CHECK(roster < 2 * separate_roster);
+}
+#endif
 
 } // namespace roster_tables

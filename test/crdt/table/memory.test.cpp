@@ -160,6 +160,22 @@ TEST_CASE("lists outlive the table and keep their content") {
   CHECK(copy.to_vector() == shown);
 }
 
+TEST_CASE("the copies of a list outlive it and each other, whatever the sizes of their metas") {
+  std::optional<measured_table> f{std::in_place};
+  std::vector<meta> metas{{}};
+  for (std::size_t length = 0; length < 600; length += 7)
+    for (const auto bytes : {length, length % 20}) metas.push_back({{"x", std::string(bytes, 'y')}});
+  for (std::size_t i = 0; i < metas.size(); ++i) {
+    f->about = metas[i];
+    f->add(f->a, "lobby", std::to_string(1000 + i));
+  }
+  f->table->publish();
+  auto copies = f->table->list("lobby").to_vector();
+  f.reset();
+  REQUIRE(copies.size() == metas.size());
+  for (; !copies.empty(); copies.pop_back()) CHECK(copies.back().meta == metas[copies.size() - 1]);
+}
+
 // The sanitizers have a heap of their own, and the address sanitizer reports leaks itself.
 #ifdef ROLLCALL_GLIBC_HEAP
 TEST_CASE("the last list frees the memory of a table that is gone") {
