@@ -39,7 +39,7 @@ callback_gate::thread_state& callback_gate::this_thread() {
   return state;
 }
 
-void callback_gate::on_close(std::function<void(const std::string&)> f) {
+void callback_gate::on_close(std::function<void()> f) {
   const std::lock_guard guard{gate_lock::get().mutex};
   on_close_ = std::move(f);
 }
@@ -68,21 +68,21 @@ bool callback_gate::current_call_is_cancelled() {
   return gate != nullptr && gate->closed_;
 }
 
-void callback_gate::close(const std::string& thrown) { close(thrown, false); }
+void callback_gate::close() { close(false); }
 
 void callback_gate::cancel() {
-  close({}, true);
+  close(true);
   (void)wait_idle();
 }
 
-void callback_gate::close(const std::string& thrown, bool caller_waits) {
+void callback_gate::close(bool caller_waits) {
   std::unique_lock lock{gate_lock::get().mutex};
   if (std::exchange(closed_, true)) return;
   const bool running = holder_ != nullptr;
   const auto report = running ? std::exchange(on_close_, nullptr) : nullptr;
   lock.unlock();
   closed(!running && !caller_waits);
-  if (report) report(thrown);
+  if (report) report();
 }
 
 void callback_gate::closed(bool captures_left) {
@@ -102,7 +102,7 @@ void callback_gate::destroy_captures(std::unique_lock<std::mutex>& lock) {
   if (captures) cluster::own_threads::may_block(); // a destructor may wait for an actor
   captures.reset();
   // This may use the actor system, which a waiter may destroy as soon as it wakes.
-  if (report) std::exchange(report, nullptr)({});
+  if (report) std::exchange(report, nullptr)();
   lock.lock();
   holder_ = nullptr;
   finished_ = true;

@@ -32,9 +32,8 @@ public:
   callback_gate& operator=(const callback_gate&) = delete;
 
   /// Sets a function that is called once after the gate has closed: at once if a call is running,
-  /// and otherwise after the captures are destroyed. `thrown` is the argument of `close`. Requires
-  /// that the gate is open.
-  void on_close(std::function<void(const std::string& thrown)>);
+  /// and otherwise after the captures are destroyed. Requires that the gate is open.
+  void on_close(std::function<void()>);
 
   /// Calls `f` in this thread, unless the gate is closed. Returns the message of the exception if
   /// `f` throws. Requires that calls do not overlap.
@@ -43,8 +42,8 @@ public:
   /// that makes several calls to the application checks this before each.
   static bool current_call_is_cancelled();
 
-  /// Closes the gate, and does not wait. `thrown`: the exception that is the reason, if any.
-  void close(const std::string& thrown = {});
+  /// Closes the gate, and does not wait.
+  void close();
   /// Closes the gate, and waits. If no call runs, this thread destroys the captures.
   void cancel();
   /// Waits until no call runs and, if the gate is closed, until the captures are destroyed. Returns
@@ -66,14 +65,14 @@ protected:
 private:
   struct thread_state;
   static thread_state& this_thread();
-  void close(const std::string& thrown, bool caller_waits);
+  void close(bool caller_waits);
   bool has_captures_to_destroy() const { return closed_ && !finished_ && holder_ == nullptr; }
   bool is_held_up_by(const thread_state&) const;
   void destroy_captures(std::unique_lock<std::mutex>&);
 
   // All gates share one mutex, because finding a deadlock follows waits from gate to gate.
   std::shared_ptr<void> captures_;
-  std::function<void(const std::string&)> on_close_;
+  std::function<void()> on_close_;
   const thread_state* holder_ = nullptr; // runs a call, or destroys the captures
   bool closed_ = false;
   bool finished_ = false; // the captures are destroyed

@@ -1,7 +1,6 @@
 #include "actors/callbacks/callbacks.hpp"
 
 #include "cluster/runtime/simulator.hpp"
-#include "cluster/runtime/user_code.hpp"
 
 #include <condition_variable>
 #include <deque>
@@ -144,10 +143,7 @@ void callback_queue::closed(bool captures_left) {
 
 void callback_queue::run(const std::function<void()>& f) {
   if (!f) return destroy_captures();
-  // It closes inside the call, so that no waiter finds it idle and open in between.
-  (void)call([&] {
-    if (const auto thrown = call_user_code(f)) close(*thrown);
-  });
+  (void)call(f);
 }
 
 } // namespace rollcall::actors

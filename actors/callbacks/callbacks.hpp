@@ -23,7 +23,7 @@ namespace rollcall::actors {
 inline constexpr const char* no_callback_thread =
     "cannot start a callback thread: raise the thread limit of this process";
 
-/// A gate whose calls wait in a queue, and run one at a time and in order. An exception closes it.
+/// A gate whose calls wait in a queue, and run one at a time and in order.
 /// `close` never runs code of the application, so actors may call it: a callback thread destroys the
 /// captures, unless `wait_idle` comes first.
 class callback_queue final : public callback_gate, public std::enable_shared_from_this<callback_queue> {

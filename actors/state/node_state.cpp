@@ -82,18 +82,13 @@ bool actors::node_state::is_told_again(const cluster_event& x) const {
 
 std::shared_ptr<actors::callback_queue> actors::node_state::add_observer(std::uint64_t id,
                                                                          callback what) {
-  auto owned = std::make_shared<callback>(std::move(what));
+  auto owned =
+      std::make_shared<callback>([what = std::move(what), node = name](const cluster_event& x) {
+        actors::call_or_log(node, {}, "an observer", [&] { what(x); });
+      });
   auto queue = actors::callback_queue::make(owned);
   if (!queue) return nullptr;
-  queue->on_close([weak = weak_from_this(), id, node = name](const std::string& thrown) {
-    if (!thrown.empty())
-      actors::notify({notice_level::error,
-                      "callback_failed",
-                      errc::none,
-                      node,
-                      {},
-                      "a callback threw an exception, so its subscription has ended: " + thrown,
-                      false});
+  queue->on_close([weak = weak_from_this(), id] {
     if (const auto x = weak.lock()) x->remove_observer(id);
   });
   const observer to{queue, owned.get()};

@@ -110,7 +110,7 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
     deliver([](channel& self) { self.receive.gap(); });
   }
 
-  /// An exception would end the subscription, and the stream would stay silent forever.
+  /// After an exception, the stream would lack changes without knowing it.
   template <class F>
   void run_callback(F send) {
     if (!open || has_gap) return;

@@ -254,30 +254,6 @@ TEST_CASE("a callback that does not return blocks no other subscription") {
   hold = false;
 }
 
-TEST_CASE("a callback that throws ends its subscription, and a notice reports it") {
-  notes told;
-  rollcall::send_notices_to([&](const rollcall::notice& x) { told.add(x.what + " " + x.text); });
-  {
-    std::atomic<int> heard{0};
-    test_system system;
-    auto t = system.started();
-    auto ada = system.idle();
-    REQUIRE(
-        t.subscribe(on_all(), {.diff = [&](auto, auto&) { throw std::runtime_error{"ouch"}; }}));
-    REQUIRE(t.subscribe(on_all(), {.diff = [&](auto, auto&) { ++heard; }}));
-    for (int i = 0; i < 3; ++i) REQUIRE(t.track(ada, "room", std::to_string(i)));
-    CHECK(eventually([&] { return heard == 3; }));
-    CHECK(eventually([&] { return t.stats()->subscriptions == 1; }));
-    CHECK(eventually([&] {
-      return told.count(
-                 "callback_failed a callback threw an exception, so its subscription has ended: "
-                 "ouch")
-             == 1;
-    }));
-  }
-  rollcall::send_notices_to(nullptr);
-}
-
 TEST_CASE("a null handle and an actor of another actor system have their own error codes") {
   test_system system, other;
   auto t = system.started();
