@@ -44,7 +44,8 @@ public:
   /// Gives that batch the running time, and returns it.
   cluster::instant tell_time();
 
-  // See `subscriber_feed` for these three.
+  // See `subscriber_feed` for these four.
+  const subscriber* receiver_of(std::uint64_t number) { return feed_.receiver_of(number); }
   bool collect_ack(std::uint64_t number) { return feed_.collect_ack(number); }
   std::vector<std::uint64_t> take_acks(cluster::instant now) { return feed_.take_acks(now); }
   subscriber_feed::backlog take_backlog() noexcept { return feed_.take_backlog(); }

@@ -216,7 +216,8 @@ void reader::take_response(std::uint64_t number, caf::message content) {
     auto& to = subscriptions_.at(sent.subscription);
     to.in_flight.erase(number);
     to.bytes_in_flight -= sent.bytes;
-    respond(sent.shard, {});
+    // The shard reports a missing handler.
+    respond(sent.shard, content.match_elements<caf::error>() ? std::move(content) : caf::message{});
     return send_waiting(sent.subscription, to);
   }
   auto entry = queries_.extract(number);

@@ -135,7 +135,7 @@ void tracker_request::send(const subscribe_msg& request,
 
 /// Each shard takes the subscription and holds back its messages. They are released after the
 /// reply, or dropped if any shard has rejected it.
-void tracker_request::subscribe(subscribe_msg request, std::shared_ptr<void> follower,
+void tracker_request::subscribe(subscribe_msg request, std::shared_ptr<follower_handle> follower,
                                 const reply_to<subscribe_reply>& reply, millis interval) const {
   if (!request.who) request.who = sender_;
   auto only = only_shard_;

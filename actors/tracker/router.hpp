@@ -32,7 +32,7 @@ public:
   template <class Reply, class Message>
   void route(const Message&, const reply_to<Reply>&) const;
   /// `follower` is null for an ordinary subscriber. See `subscription_claim` for it and `interval`.
-  void subscribe(subscribe_msg, std::shared_ptr<void> follower, const reply_to<subscribe_reply>&,
+  void subscribe(subscribe_msg, std::shared_ptr<follower_handle>, const reply_to<subscribe_reply>&,
                  millis interval = {}) const;
 
 private:

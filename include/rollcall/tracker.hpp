@@ -83,11 +83,6 @@ inline constexpr bool can_subscribe<caf::typed_actor<Signatures...>> = std::is_c
     caf::typed_actor<Signatures...>,
     compat::typed_actor<caf::result<void>(state_msg), caf::result<void>(diff_msg)>>;
 
-template <class Who>
-[[deprecated("a typed subscriber needs result<void>(state_msg) and result<void>(diff_msg) in its "
-             "interface")]] void
-warn_of_missing_handlers() {}
-
 } // namespace detail
 
 class tracker {
@@ -325,7 +320,8 @@ public:
   /// subscription.
   template <class Who> // NOLINTNEXTLINE(performance-unnecessary-value-param): `what` is moved
   [[nodiscard]] expected<std::uint64_t> subscribe_actor(const Who& who, selector what) const {
-    if constexpr (!detail::can_subscribe<Who>) detail::warn_of_missing_handlers<Who>();
+    static_assert(detail::can_subscribe<Who>, "a typed subscriber needs result<void>(state_msg) "
+                                              "and result<void>(diff_msg) in its interface");
     return do_subscribe(caf::actor_cast<caf::strong_actor_ptr>(address_of(who)), std::move(what));
   }
   [[nodiscard]] expected<void> unsubscribe(std::uint64_t id) const;
