@@ -41,6 +41,8 @@ public:
   actor_work& operator=(const actor_work&) = delete;
 
   bool is_spawned() const noexcept { return spawned_; }
+  /// Returns true if its actor system waits until it is stopped.
+  virtual bool is_awaited() const { return !spawned_; }
   /// Lets other threads and the end of the actor system find the actor. Runs before `spawn`
   /// returns.
   void launch();

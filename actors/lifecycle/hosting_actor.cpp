@@ -61,7 +61,7 @@ void hosting_actor<Handle>::launch(compat::executor* caller, bool /*lazy*/, bool
   const auto postponed_end = std::move(host_->postponed_end);
   if (host_->work) host_->work->launch();
   const bool hide =
-      host_->is_too_late || host_->placement.enter(host_->work && !host_->work->is_spawned());
+      host_->is_too_late || host_->placement.enter(host_->work && host_->work->is_awaited());
   base::launch(host_->placement.executor(caller), false, hide);
 }
 

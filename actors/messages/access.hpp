@@ -27,6 +27,8 @@ struct access {
   static subscription make_subscription(std::uint64_t id, std::shared_ptr<callback_queue> x) {
     return {id, std::move(x)};
   }
+  /// Null once the subscription has ended.
+  static std::shared_ptr<callback_gate> gate_of(const subscription& x) { return x.gate_.lock(); }
   /// Null for a default-constructed tracker.
   static tracker_state* state_of(const tracker& x) noexcept { return x.home_.get(); }
   /// Sends that message to a shard, and waits for the reply.
@@ -43,6 +45,9 @@ struct access {
     return x.state_;
   }
 };
+
+/// As `start_tracker`, for a tracker of rollcall itself. The actor system does not wait for it.
+expected<tracker> start_own_tracker(caf::actor_system&, const tracker_spec&, const cluster_node&);
 
 /// The message of `flip_a_bit`.
 struct damage {

@@ -48,6 +48,7 @@ public:
     bool spawned = false; ///< Otherwise its actor system waits until the program has stopped it.
     std::optional<std::size_t> only_shard{}; ///< Only this one runs, and it is not restarted.
     reader_actor (*spawn_reader)(const std::shared_ptr<tracker_state>&) = nullptr;
+    bool is_own = false; ///< See `start_own_tracker`.
   };
   tracker_state(caf::actor_system&, tracker_spec, const cluster_node&, const setup&);
 
@@ -66,6 +67,7 @@ public:
   std::size_t shard_of(const lease& x) const noexcept { return x.shard < size() ? x.shard : shards_.first_running(); }
   const std::optional<std::size_t>& only_shard() const noexcept { return setup_.only_shard; }
   bool spawned() const noexcept { return setup_.spawned; }
+  bool is_own() const noexcept { return setup_.is_own; }
   /// Null without a journal file.
   journal_file* journal() const noexcept { return journal_.get(); }
 

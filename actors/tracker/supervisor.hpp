@@ -57,6 +57,7 @@ private:
   void release() override;
   bool callbacks_are_idle() override;
   void abandon() override;
+  bool is_awaited() const override { return !is_spawned() && !home_->is_own(); }
   bool has_value() const override { return home_->only_shard() || home_->has_value(); }
 
   void spawn_child(std::size_t number);

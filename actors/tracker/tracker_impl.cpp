@@ -230,6 +230,13 @@ expected<tracker> start_tracker(caf::actor_system& system, handler_factory handl
   return start_tracker(system, tracker_spec{std::move(handler), std::move(options)}, node);
 }
 
+expected<tracker> actors::start_own_tracker(caf::actor_system& system, const tracker_spec& spec,
+                                            const cluster_node& node) {
+  const auto shards = spawn_and_wait(system, spec, node, {false, {}, spawn_reader, true});
+  if (!shards) return shards.error();
+  return access::make_tracker((*shards)->value());
+}
+
 expected<tracker> find_tracker(caf::actor_system& system, std::string_view name) {
   const auto shards = registry::find(system, name);
   if (!shards || shards->ended() != errc::none)

@@ -44,7 +44,7 @@ caf::actor spawn_browser(caf::actor_system& system) {
   runs_in = &system.scheduler();
 #endif
   const auto x = caf::make_actor<browser, caf::actor>(next++, system.node(), &system, cfg);
-  static_cast<browser*>(caf::actor_cast<caf::abstract_actor*>(x))->launch(runs_in, true, false);
+  static_cast<browser*>(caf::actor_cast<caf::abstract_actor*>(x))->launch(runs_in, true, true);
   return x;
 }
 
@@ -247,7 +247,8 @@ hub::hub(caf::actor_system& system, tracker t, boost::asio::io_context& io, even
     : system_(system), node_name_(t.node_name()), shared_(std::make_shared<shared>(system, io)) {
   shared_->told = std::move(told);
   shared_->tracker = std::move(t);
-  actor_ = system.spawn<hub_actor>(shared_);
+  // All actors of a gateway are hidden, so that it learns when the actor system begins to end.
+  actor_ = system.spawn<hub_actor, caf::hidden>(shared_);
 }
 
 hub::~hub() { stop(); }
@@ -257,7 +258,6 @@ void hub::stop() {
   shared_->close();
   caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);
   actor_ = nullptr;
-  // An actor system does not end before its actors.
   while (!members_.empty()) end_member(members_.begin()->first);
 }
 
@@ -395,7 +395,6 @@ void hub::subscribe(std::string topic, std::uint64_t id) {
     x.what = selection::topic;
     x.text = topic;
     x.id = id;
-    x.first_and_last = true;
     self->ask(
         topic, std::move(x), [](const subscribe_reply&) {},
         [home = self->home(), topic, id](const tracker_answer& why) {

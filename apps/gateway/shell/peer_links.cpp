@@ -1,5 +1,6 @@
 #include "gateway/shell/peer_links.hpp"
 
+#include "actors/messages/access.hpp"
 #include "actors/messages/start_check.hpp"
 #include "cluster/runtime/caf_actors.hpp"
 #include "cluster/runtime/own_threads.hpp"
@@ -59,7 +60,7 @@ public:
     const std::lock_guard guard(mutex_);
     auto found = entries_.find({&system, options.name});
     if (found == entries_.end()) {
-      auto started = start_tracker(system, handler_factory{}, options, node);
+      auto started = actors::start_own_tracker(system, {{}, options}, node);
       if (!started) return started;
       actors::stop_holding_calls(*started); // One peer that hangs must not delay the others' bans.
       found = entries_.emplace(entry_key{&system, options.name}, entry{*started}).first;
