@@ -262,8 +262,9 @@ private:
     if (probe_)
       for (const auto& node : probe_->pubsub_nodes()) work_->erlang->add_node(node);
     const auto number = work_->number = ++subscriptions_;
+    const selector everything{.first_and_last = false};
     auto from = tracker_.subscribe(
-        on_all(), {[this, number](std::uint32_t shard, const std::vector<presence>& all) {
+        everything, {[this, number](std::uint32_t shard, const std::vector<presence>& all) {
                      inbox_.put_or_wait(shard_state{number, shard, all});
                    },
                    [this, number](std::uint32_t shard, const diff& d) {

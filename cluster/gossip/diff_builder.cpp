@@ -187,6 +187,12 @@ void first_and_last::fill_in(const crdt::presence_table& table, diff_builder& bu
           l == leaves.size() || (j < joins.size() && joins[j].key <= leaves[l].key);
       const std::string_view key = of_join ? joins[j].key : leaves[l].key;
       const auto j_end = end_of_key(joins, j, key), l_end = end_of_key(leaves, l, key);
+      // An update changes no count, so it needs no search.
+      if (j_end == j + 1 && l_end == l + 1 && joins[j].prev_ref == leaves[l].ref) {
+        j = j_end;
+        l = l_end;
+        continue;
+      }
       const auto after = static_cast<std::int64_t>(table.count_of_key(topic.topic, key))
                          - coming(table, {key, topic.topic});
       const auto before =

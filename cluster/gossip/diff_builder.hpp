@@ -59,8 +59,8 @@ private:
 //     counts.passed(changes);             // for the diff to be reported now
 //     counts.fill_in(table, builder);
 //
-// Complexity: a search in the topic for each key of a diff. If the step has no leave, a key with
-// one presence needs none.
+// Complexity: a search in the topic for each key of a diff. An update needs none, nor does a key
+// with one presence if the step has no leave.
 // Thread-safety: none; the writer's thread.
 
 class first_and_last {

@@ -107,7 +107,6 @@ session::outcome session::subscribe(arguments& in) {
   auto what = selector_of(in);
   if (auto* why = std::get_if<refusal>(&what)) return *why;
   auto& which = std::get<selector>(what);
-  which.first_and_last = true;
   const auto name = std::pair{which.what, which.text};
   // A repeated subscription replaces the first one: a new state, and each diff once.
   if (auto old = feeds_.find(name); old != feeds_.end()) {
