@@ -114,7 +114,7 @@ endif()
 rollcall_example(tutorial_test tutorial/test.cpp LIBS rollcall::testing Catch2::Catch2WithMain)
 foreach(name readme service)
   rollcall_example_test(example_${name}_bad_option "bad_option.*status 1"
-                        sh -c [["$0" --rollcall.node-name=a --rollcall.pool-size=0 </dev/null 2>&1 || echo "status $?"]]
+                        sh -c [["$0" --rollcall.node-name=a --rollcall.max-unfinished=0 </dev/null 2>&1 || echo "status $?"]]
                         $<TARGET_FILE:example_${name}>)
 endforeach()
 if(TARGET example_beside)

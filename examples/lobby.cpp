@@ -1,5 +1,5 @@
-// The basics of docs/cpp/guide.md: a handler that passes its diffs to an actor, the messages that
-// change and query presences, reads without a message, and metas.
+// The basic calls of docs/reference/api.md: a handler that passes its diffs to an actor, the
+// messages that change and query presences, reads without a message, leases, and metas.
 #include <caf/all.hpp>
 #include <fmt/format.h>
 
@@ -16,8 +16,10 @@ void fail(const caf::error& why) {
 }
 
 struct forwarder : rc::tracker_handler {
-  explicit forwarder(caf::actor to) : receiver(std::move(to)) {}
+  explicit forwarder(caf::actor_addr to) : address(std::move(to)) {}
   void handle_diff(const rc::diff& changes) override {
+    const auto receiver = caf::actor_cast<caf::actor>(address);
+    if (!receiver) return;
     const rc::diff_msg copy{.changes = std::make_shared<rc::diff>(changes)};
 #if CAF_MAJOR_VERSION >= 1
     caf::anon_mail(copy).send(receiver);
@@ -25,7 +27,7 @@ struct forwarder : rc::tracker_handler {
     caf::anon_send(receiver, copy);
 #endif
   }
-  caf::actor receiver;
+  caf::actor_addr address; // A handle would keep the receiver, and so the program, from exiting.
 };
 
 caf::behavior announcer(caf::event_based_actor*) {
@@ -42,11 +44,11 @@ caf::behavior announcer(caf::event_based_actor*) {
 /// It exits after the last reply.
 void visitor(caf::event_based_actor* self, const rc::tracker_actor& lobby) {
   const auto me = self->address();
+  rc::send_request(self, lobby, rc::track_msg{me, "room:1", "ada", {{"status", "here"}}})
+      .then([](const rc::track_reply&) {}, fail);
   const auto print = [](const rc::presences_reply& reply) {
     for (const auto& p : reply.presences) fmt::print("{} {}\n", p.key, p.meta);
   };
-  rc::send_request(self, lobby, rc::track_msg{me, "room:1", "ada", {{"status", "here"}}})
-      .then([](const rc::track_reply&) {}, fail);
   rc::send_request(self, lobby, rc::list_msg{"room:1"}).then(print, fail);
   rc::send_request(self, lobby, rc::update_msg{me, "room:1", "ada", {{"status", "away"}}})
       .then([](const rc::update_reply&) {}, fail);
@@ -114,7 +116,7 @@ int main() {
   const auto receiver = system.spawn(announcer);
   // Another process would use another name, and this node's address as a seed.
   const auto node = system.spawn<rc::node_impl>(rc::cluster_options{.node_name = "a"});
-  const auto lobby = system.spawn<rc::tracker_impl>(rc::make_handler<forwarder>(receiver),
+  const auto lobby = system.spawn<rc::tracker_impl>(rc::make_handler<forwarder>(receiver.address()),
                                                     rc::tracker_options{.name = "lobby"}, node);
   const auto tracker = rc::find_tracker(lobby);
   if (!tracker) fail(tracker.error());
@@ -126,7 +128,5 @@ int main() {
   list_sensors(self->address(), *tracker);
   build_metas();
   list_players(self->address(), *tracker);
-  // The handler holds a handle of the receiver, which would therefore never exit by itself.
-  self->send_exit(receiver, caf::exit_reason::user_shutdown);
   return 0;
 }

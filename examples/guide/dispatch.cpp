@@ -1,4 +1,4 @@
-// Sends a message to a room or to a part of it: from the program, and from inside a handler.
+// Sends a message to a room or to a part of it: from an actor, a thread, and a handler.
 #include "or_exit.hpp"
 
 #include <caf/all.hpp>
@@ -45,6 +45,13 @@ class host : public rc::tracker_handler {
   }
 };
 
+void invite(caf::event_based_actor* self, const rc::tracker& lobby) {
+  const auto line = caf::make_message(chat_line{"bob", "tea is ready"});
+  const auto sent = [](const rc::dispatch_reply&) {};
+  rc::send_request(self, lobby, rc::dispatch_msg{"room:1", line}).then(sent, fail);
+  rc::send_request(self, lobby, rc::dispatch_key_msg{"room:1", "ada", line}).then(sent, fail);
+}
+
 void print_lines(const caf::scoped_actor& member, const char* name, int count) {
   for (int i = 0; i < count; ++i)
     member->receive([name](const chat_line& x) { fmt::print("{} hears: {}\n", name, x.text); });
@@ -62,13 +69,11 @@ void caf_main(caf::actor_system& system, const rc::config&) {
   or_exit(chat.track(bob->address(), "room:1", "bob"));
   print_lines(ada, "ada", 1);
 
+  ada->wait_for(system.spawn(invite, chat));
   const auto line = caf::make_message(chat_line{"bob", "tea is ready"});
-  or_exit(chat.dispatch("room:1", line));                        // to everybody
-  or_exit(chat.dispatch_except(bob->address(), "room:1", line)); // to everybody but this actor
-  or_exit(chat.dispatch_key("room:1", "ada", line));             // to each of Ada's tabs
-  print_lines(ada, "ada", 3);
-
+  or_exit(chat.dispatch_except(bob->address(), "room:1", line));
   const auto sent = or_exit(chat.dispatch_local("room:1", line));
+  print_lines(ada, "ada", 3);
   fmt::print("{} actors are on this node\n", sent.actors);
   print_lines(bob, "bob", 3);
 }

@@ -5,9 +5,15 @@ void caf_main(caf::actor_system& system, const rc::config& cfg) {
   const auto cluster = rc::read_cluster_options(cfg, {.node_name = "a"});
   if (!cluster) fail(cluster.error());
   const auto node = system.spawn<rc::node_impl>(*cluster);
-  const auto lobby = system.spawn<rc::tracker_impl>(rc::make_handler<logger>(),
-                                                    rc::tracker_options{.name = "lobby"}, node);
-  std::cin.get();
+  const rc::tracker_options options{.name = "lobby"};
+  const auto lobby = system.spawn<rc::tracker_impl>(options, node);
+
+  const caf::scoped_actor self{system};
+  std::map<std::string, caf::actor> sessions;
+  for (std::string command, name; std::cin >> command >> name;) {
+    if (command == "login") sessions[name] = system.spawn(session, lobby, name);
+    if (command == "logout") self->send_exit(sessions[name], caf::exit_reason::user_shutdown);
+  }
 }
 
 CAF_MAIN()

@@ -1,4 +1,4 @@
-// docs/operating/deploying.md shows how to drain several trackers at once.
+// docs/cpp/service.md says how to drain several trackers at once.
 #include "test/actors/fixture.hpp"
 
 namespace drain_many {

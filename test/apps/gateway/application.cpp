@@ -94,7 +94,7 @@ void add_seats_and_bans(const rollcall::tracker& guests, ban_database db, web::g
   };
 }
 
-/// docs/web/embedding.md shows these steps.
+/// docs/web/embedding.md describes these steps.
 caf::error drain_at_signal(const rollcall::tracker* guests, web::server& server) {
   auto result = rollcall::wait_for_shutdown_signal(*guests);
   if (result) result = guests->drain(std::chrono::seconds{30});

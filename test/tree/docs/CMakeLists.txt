@@ -24,6 +24,9 @@ add_test(NAME docs_ops COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ops-documented ${PROJ
 set_tests_properties(docs_ops PROPERTIES LABELS docs)
 add_test(NAME docs_way_of_a_track COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/way-of-a-track ${PROJECT_SOURCE_DIR})
 set_tests_properties(docs_way_of_a_track PROPERTIES LABELS docs)
+add_test(NAME docs_demo COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/demo-quoted ${PROJECT_SOURCE_DIR}/README.md
+                                $<TARGET_FILE:rollcall_program> demo)
+set_tests_properties(docs_demo PROPERTIES LABELS docs TIMEOUT 300)
 find_package(Python3 COMPONENTS Interpreter QUIET)
 if(Python3_FOUND)
   add_test(NAME docs_api_is_complete COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/api_documented.py

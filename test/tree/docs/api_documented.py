@@ -3,9 +3,10 @@
 
     api_documented.py ROOT
 
-The page must name each header, each message and reply, each public function, each leave reason
-and each kind of event. Each message or reply that the page names must exist. Each member of the
-stats must have a metric of its name, or be explained there or in metrics.md.
+The page must name each message and reply, each public function and each leave reason, and each header
+that no other includes. Each message or reply that the page names must exist. The table of notices in
+monitoring.md must name each kind of event. Each member of the stats must have a metric of its name, or be
+explained in metrics.md.
 """
 
 import re
@@ -15,7 +16,8 @@ from pathlib import Path
 
 # Headers whose functions other pages describe: the options, the gateway, the virtual cluster.
 ELSEWHERE = {"gateway_options.hpp", "testing.hpp"}
-ENUMS = ["leave_reason", "tracker_event_kind", "cluster_event_kind", "peer_state", "story_event"]
+ENUMS = ["leave_reason", "peer_state", "story_event"]
+EVENTS = ["tracker_event_kind", "cluster_event_kind"]
 # What the language, CAF or fmt call, and helpers that only the library has a use for.
 NOT_FOR_USERS = {
     "begin", "end", "inspect", "format", "parse", "from_string", "from_integer", "dump_content",
@@ -57,9 +59,17 @@ def public_functions(code: str) -> Iterator[str]:
             statement += token
 
 
+def enumerators(code: str, enums: list[str]) -> Iterator[str]:
+    for enum, body in re.findall(r"enum class (\w+)[^{;]*\{([^}]*)\}", code):
+        if enum in enums:
+            yield from re.findall(r"(\w+)\s*(?:=[^,]*)?(?:,|$)", body.strip())
+
+
 def offered(headers: list[Path]) -> Iterator[tuple[str, str]]:
+    included = "".join(x.read_text(encoding="utf-8") for x in headers)
     for header in headers:
-        yield header.name, header.name
+        if not re.search(rf'(?m)^#include ["<]rollcall/{header.name}', included):
+            yield header.name, header.name
         if header.name in ELSEWHERE:
             continue
         code = code_of(header)
@@ -68,15 +78,20 @@ def offered(headers: list[Path]) -> Iterator[tuple[str, str]]:
         for name in public_functions(code):
             if name not in NOT_FOR_USERS:
                 yield header.name, name
-        for enum, body in re.findall(r"enum class (\w+)[^{;]*\{([^}]*)\}", code):
-            if enum in ENUMS:
-                for name in re.findall(r"(\w+)\s*(?:=[^,]*)?(?:,|$)", body.strip()):
-                    yield header.name, name
+        for name in enumerators(code, ENUMS):
+            yield header.name, name
 
 
-def unexplained_counters(root: Path, page: str) -> Iterator[str]:
-    text = page.partition("## Statistics")[2].partition("\n## ")[0]
-    text += (root / "docs/reference/metrics.md").read_text(encoding="utf-8")
+def unexplained_events(root: Path, headers: list[Path]) -> Iterator[str]:
+    page = (root / "docs/operating/monitoring.md").read_text(encoding="utf-8")
+    rows = " ".join(re.findall(r"(?m)^\| (`.*?) \| ", page.partition("### Notices")[2].partition("\n#")[0]))
+    kinds = [name for header in headers for name in enumerators(code_of(header), EVENTS)]
+    assert "peer_up" in kinds and "diverged" in kinds, "the headers were not understood"
+    yield from (f"the event {name} has no row in monitoring.md" for name in kinds if f"`{name}`" not in rows)
+
+
+def unexplained_counters(root: Path) -> Iterator[str]:
+    text = (root / "docs/reference/metrics.md").read_text(encoding="utf-8")
     for header, struct in (("stats.hpp", "tracker_stats"), ("cluster_state.hpp", "cluster_stats")):
         body = code_of(root / "include/rollcall" / header).split(f"struct {struct} {{")[1]
         for name in re.findall(r"(\w+)(?:\{\}| =\s)", body.partition("\n};")[0]):
@@ -89,7 +104,8 @@ def main() -> int:
     page = (root / "docs/reference/api.md").read_text(encoding="utf-8")
     spans = " ".join(re.findall(r"`([^`\n]+)`", page))
     named = set(re.findall(r"\w+\.hpp", spans)) | set(re.findall(r"\w+", spans))
-    wanted = sorted(set(offered(sorted((root / "include/rollcall").glob("*.hpp")))))
+    headers = sorted((root / "include/rollcall").glob("*.hpp"))
+    wanted = sorted(set(offered(headers)))
     names = {name for _, name in wanted}
     faults = [f"{name} of {header} is missing" for header, name in wanted if name not in named]
     faults += [
@@ -97,9 +113,9 @@ def main() -> int:
         for name in sorted(named - names)
         if re.fullmatch(r"\w+_(msg|reply)", name)
     ]
-    faults += unexplained_counters(root, page)
+    faults += [*unexplained_counters(root), *unexplained_events(root, headers)]
     # If these are not found, the headers were not understood.
-    samples = {"track_msg", "count_keys", "update", "start_cluster", "node_down", "peer_up"}
+    samples = {"track_msg", "count_keys", "update", "start_cluster", "node_down", "flow.hpp"}
     faults += [f"this test did not find {name} in the headers" for name in samples - names]
     for fault in faults:
         print(f"docs/reference/api.md: {fault}", file=sys.stderr)

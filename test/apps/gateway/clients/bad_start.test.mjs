@@ -3,7 +3,7 @@ import test, { describe } from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { gateway, member, until } from "./harness.mjs"
-import { manualBlocks } from "./identity.mjs"
+import { manualBlocks, manualFile } from "./identity.mjs"
 import { exitAfterTests, way } from "./network.mjs"
 
 exitAfterTests()
@@ -13,14 +13,15 @@ exitAfterTests()
 const loseFirstRequest = "const real = fetch; globalThis.fetch = () => { globalThis.fetch = real; return new Promise(() => {}) }\n"
 const printsAda = (_, output) => output.includes("ada")
 const recipes = [
-  ["Last seen", "web/backends.md", "", printsAda],
-  ["Ask who is online", "web/browsers.md", 'console.log(await whoIsOnline("online").catch(() => whoIsOnline("online")))', printsAda],
-  ["Leases", "reference/gateway-protocol.md", 'stayPresent("http://127.0.0.1:4000", "devices", { key: "pump" })',
+  ["Last seen", manualFile("docs/web/last_seen.mjs"), "", printsAda],
+  ["Ask who is online", manualBlocks("Ask who is online", "web/browsers.md")[0],
+    'console.log(await whoIsOnline("online").catch(() => whoIsOnline("online")))', printsAda],
+  ["Leases", manualFile("examples/stay_present.mjs"), 'stayPresent("http://127.0.0.1:4000", "devices", { key: "pump" })',
     async a => (await a.ask("list", { topic: "devices" })).presences.length > 0],
 ]
 
 describe("a bad start", { concurrency: true }, () => {
-  for (const [heading, page, call, hasWorked] of recipes)
+  for (const [heading, recipe, call, hasWorked] of recipes)
     for (const isLost of [false, true])
       test(`"${heading}" survives ${isLost ? "a lost request" : "a connection that closes at once"}`, async t => {
         const a = await gateway()
@@ -28,7 +29,7 @@ describe("a bad start", { concurrency: true }, () => {
         await member(a, "online", "ada")
         let connections = 0, output = "", log = "", hasExited = false
         const front = await way(t, { route: () => isLost || connections++ > 0 ? a.http.split(":")[1] : null })
-        const code = (isLost ? loseFirstRequest : "") + manualBlocks(heading, page)[0] + call
+        const code = (isLost ? loseFirstRequest : "") + recipe + call
         const child = spawn(process.execPath, ["--input-type=module", "-e", code.replace("127.0.0.1:4000", front.address)])
         t.after(() => child.kill("SIGKILL"))
         child.on("close", () => { hasExited = true })

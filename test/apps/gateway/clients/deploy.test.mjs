@@ -126,7 +126,7 @@ test("a rolling upgrade and its rollback show nobody as offline, and lose no lea
 
 // Runs the quickstart's script, and then a recipe. Only its socket differs. Returns the page's objects.
 function manualPage(proxy, key, authToken, recipe = "") {
-  const script = manualBlocks("Quickstart", "web/browsers.md")[0].match(/phoenix\.mjs"\n([^]*)<\/script>/)[1]
+  const script = manualBlocks("Quickstart", "web/first-steps.md")[0].match(/phoenix\.mjs"\n([^]*)<\/script>/)[1]
   class ProxiedSocket extends Socket {
     constructor(_, options) { super(`wss://${proxy.http}/socket`, { ...options, transport: PageSocket, authToken }) }
   }

@@ -25,6 +25,9 @@ export function manualBlocks(heading, name = "web/authentication.md") {
   return [...section.matchAll(/^```\w+\n([^]*?)^```/gm)].map(x => x[1])
 }
 
+// Returns a file that the manual links to, as a script without exports. `name` is relative to the repository.
+export const manualFile = name => readFileSync(`${process.env.ROLLCALL_DOCS}/../${name}`, "utf8").replace(/^export /m, "")
+
 // Returns a self-signed certificate. `ca` is its file. With an `issuer`, that one signs it.
 export function certificate(names = "IP:127.0.0.1,DNS:localhost", issuer = undefined) {
   const ca = file(""), key = file("")

@@ -2,7 +2,7 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { freePort, gateway, until } from "./harness.mjs"
-import { manualBlocks } from "./identity.mjs"
+import { manualFile } from "./identity.mjs"
 import { exitAfterTests, linkedPair, three } from "./network.mjs"
 
 exitAfterTests()
@@ -83,7 +83,7 @@ test("the manual's loop brings a device back after a restart of a lone gateway, 
   let a = await gateway(...args), running = true
   t.after(() => { running = false; return a.stop() })
   const faster = (then, ms, error) => setTimeout(() => running && then(error), error ? ms : ms / 100) // only the pauses
-  const [loop] = manualBlocks("Leases", "reference/gateway-protocol.md")
+  const loop = manualFile("examples/stay_present.mjs")
   const stayPresent = new Function("setTimeout", "console", loop + "return stayPresent")(faster, { error() {} })
   const deleted = "/api/leases/" + (await ask(a, "POST", "/api/topics/devices/presences", { ttl: "10min" })).lease
   assert.equal((await ask(a, "DELETE", deleted)).status, 200)

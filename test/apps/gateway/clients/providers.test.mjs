@@ -6,7 +6,7 @@ import { chmodSync } from "node:fs"
 import { promisify } from "node:util"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { Program, WebSocket, connect, freePort, gateway, join, patience, push, raw, refusal, token, until, within } from "./harness.mjs"
-import { Provider, SigningKey, certificate, file, manualBlocks } from "./identity.mjs"
+import { Provider, SigningKey, certificate, file, manualFile } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
 exitAfterTests()
@@ -50,7 +50,7 @@ async function rejection(a, jwt) {
 
 const statusFor = async (a, jwt, path = "/api/topics") => (await fetch(`${a.url}${path}?token=${jwt}`)).status
 
-// For each section of the manual: the claims and the key set as that provider writes them, and a
+// For each file in examples/providers: the claims and the key set as that provider writes them, and a
 // claim by which a token of another application differs.
 const shapes = {
   "Supabase Auth": {
@@ -252,9 +252,9 @@ describe("an identity provider", { concurrency: 4 }, () => {
 
   for (const [name, { key, published, header, claims, foreign, topic = "room:1" }] of Object.entries(shapes))
     test(`a user of ${name} gets in with the manual's settings`, async t => {
-      const provider = await providerOf(t), [settings] = manualBlocks(name)
+      const provider = await providerOf(t), settings = manualFile(`examples/providers/${name.split(" ")[0].toLowerCase()}.conf`)
       provider.keys = published
-      assert.ok(settings.trim().split("\n").length <= 4)
+      assert.ok(settings.match(/^[^#\n]/gm).length <= 4)
       const [, host, path] = settings.match(/^jwt-key-url = (https:\/\/[^/]+)(\S+)/m)
       const config = file(settings.replace(`jwt-key-url = ${host}`, `jwt-key-url = ${provider.origin}`))
       const a = await withKeys(t, "--config", config, "--jwt-ca-file", identity.ca)

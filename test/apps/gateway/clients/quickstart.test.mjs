@@ -1,5 +1,5 @@
-// The quickstart of docs/web/browsers.md, in a real browser, while the gateways of
-// docs/web/first-steps.md are still running. Only the ports are replaced.
+// The quickstart of docs/web/first-steps.md, in a real browser, while the other two gateways of
+// that page are running. Only the ports are replaced.
 import test from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
@@ -21,9 +21,9 @@ test("two tabs of the quickstart list each other, and a hidden tab reconnects", 
   for (const port of [4000, 4001, 4002, 4003, 8080]) ports[port] = await freePort()
   const printed = (heading, page) => manualBlocks(heading, page).map(x => x.replace(/400\d|8080/g, port => ports[port]))
   t.after(() => rmSync(folder, { recursive: true }))
-  const [html, script] = printed("Quickstart", "web/browsers.md")
+  const [html, script] = printed("Quickstart", "web/first-steps.md")
   writeFileSync(folder + "/secret", "0123456789abcdef0123456789abcdef")
-  const earlier = [...printed("Join from a browser", "web/first-steps.md").join("").matchAll(/^\$ rollcall gateway (.*)/gm)]
+  const earlier = [...printed("Two gateways with tokens", "web/first-steps.md").join("").matchAll(/^\$ rollcall gateway (.*)/gm)]
   assert.equal(earlier.length, 2)
   for (const [, options] of earlier) {
     const x = await Program.start(options.replace(/secret$/, folder + "/secret").split(" "))

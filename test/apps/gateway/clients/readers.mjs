@@ -1,8 +1,7 @@
 // The "last seen" readers of docs/web/backends.md, as real processes.
 import { spawn } from "node:child_process"
-import { readFileSync } from "node:fs"
 import { createInterface } from "node:readline"
-import { manualBlocks } from "./identity.mjs"
+import { manualFile } from "./identity.mjs"
 
 export const languages = ["JavaScript", "Python"]
 
@@ -16,8 +15,7 @@ function withDatabase(code, { online, known }) {
 
 // Returns the rows that the reader saves: [key, null] for online, and [key, time] for offline.
 export function lastSeenReader(t, language, url, topic = "online", { token, ca, database } = {}) {
-  const source = language === "Python"
-    ? readFileSync(process.env.ROLLCALL_DOCS + "/web/last_seen.py", "utf8") : manualBlocks("Last seen", "web/backends.md")[0]
+  const source = manualFile(`docs/web/last_seen.${language === "Python" ? "py" : "mjs"}`)
   const code = source
     .replace("http://127.0.0.1:4000", url).replace("topic=online", "topic=" + topic + (token ? "&token=" + token : ""))
   const [program, ...args] = language === "Python" ? ["python3", "-c"] : [process.execPath, "--input-type=module", "-e"]

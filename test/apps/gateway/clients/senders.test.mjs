@@ -256,12 +256,13 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
   })
 
   test("rollcall token signs what the gateway accepts", async t => {
-    const [make, , sign] = manualBlocks("A first try")[0].replaceAll("\\\n", "").split("\n"), saved = file("")
-    const { stdout } = await run("sh", ["-ec", `${make}\n${sign}`.replaceAll(/(?<=[ >])secret\b/g, saved)], {
+    const [make, sign] = manualBlocks("Two gateways with tokens", "web/first-steps.md").join("").match(/(?<=^\$ )(openssl|TOKEN=).*/gm)
+    const saved = file("")
+    const { stdout } = await run("sh", ["-ec", `${make}\n${sign}\necho $TOKEN`.replaceAll(/(?<=[ >])secret\b/g, saved)], {
       env: { PATH: `${dirname(process.env.ROLLCALL)}:${process.env.PATH}` },
     })
     const a = await started(t, "--jwt-secret-file", saved)
-    assert.equal((await joined(client(t, a, undefined, { authToken: stdout.trim() }), "room:1")).key, "ada")
+    assert.equal((await joined(client(t, a, undefined, { authToken: stdout.trim() }), "room:1")).key, "eve")
 
     const command = (args, env = {}) => run(process.env.ROLLCALL, ["token", ...args], { env: { ...process.env, ...env } })
     const made = await command(["--sub", "7", "--ttl", "0s", "--jwt-audience", "app", "--claim", "name=Ada L.", "--claim", 'roles=["a"]'],

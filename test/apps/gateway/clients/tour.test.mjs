@@ -83,7 +83,8 @@ class Tour {
     await this.ask(home, "open", id, status)
   }
   openPage(id) {
-    const script = printed("Quickstart").match(/phoenix\.mjs"\n([^]*)<\/script>/)[1].replace("127.0.0.1:4000", this.front.address)
+    const script = manualBlocks("Quickstart", "web/first-steps.md")[0]
+      .match(/phoenix\.mjs"\n([^]*)<\/script>/)[1].replace("127.0.0.1:4000", this.front.address)
     class PageSocket extends Socket {
       constructor(url, options) { super(url, { ...options, transport: WebSocket }) }
     }
