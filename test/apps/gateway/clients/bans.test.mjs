@@ -10,7 +10,7 @@ import { EventSource } from "eventsource"
 import { Socket } from "phoenix"
 import { application } from "./application.mjs"
 import { LongPoll, Program, WebSocket, freePort, metric, raw, token, until } from "./harness.mjs"
-import { file, manualBlocks } from "./identity.mjs"
+import { file, manualFile } from "./identity.mjs"
 import { exitAfterTests, way } from "./network.mjs"
 
 exitAfterTests()
@@ -306,7 +306,7 @@ test("each refusal by HTTP says when the ban ends", async t => {
 })
 
 test("with the manual's recipe, a page returns when its ban ends", async t => {
-  const a = await start(t), code = manualBlocks("Return after a ban", "web/backends.md")[0]
+  const a = await start(t), code = manualFile("examples/after_ban.mjs")
   const { stayWithPhoenix, stayWithSupabase } = new Function(code + "return { stayWithPhoenix, stayWithSupabase }")()
   await Promise.all(everyClient.flatMap(kind => [true, false].map(async fromAll => {
     const user = `${kind}-${fromAll}`.replace(" ", "-"), topic = "realtime:" + user, channels = []

@@ -26,7 +26,7 @@ export function manualBlocks(heading, name = "web/authentication.md") {
 }
 
 // Returns a file that the manual links to, as a script without exports. `name` is relative to the repository.
-export const manualFile = name => readFileSync(`${process.env.ROLLCALL_DOCS}/../${name}`, "utf8").replace(/^export /m, "")
+export const manualFile = name => readFileSync(`${process.env.ROLLCALL_DOCS}/../${name}`, "utf8").replace(/^export /gm, "")
 
 // Returns a self-signed certificate. `ca` is its file. With an `issuer`, that one signs it.
 export function certificate(names = "IP:127.0.0.1,DNS:localhost", issuer = undefined) {
