@@ -33,7 +33,6 @@ void plain_client(std::uint16_t port) {
   caf::actor_system system{cfg};
   const caf::scoped_actor self{system};
   const auto reader = value(system.middleman().remote_actor<rc::reader_actor>("127.0.0.1", port));
-  rc::send_request(self, reader, rc::ready_msg{}, std::chrono::minutes{1}).receive([] {}, fail);
   rc::send_request(self, reader, rc::list_msg{"room:1"}).receive(print, fail);
 }
 
