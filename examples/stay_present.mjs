@@ -1,6 +1,6 @@
 // Keeps a device listed by renewing its lease over HTTP. Copy the function into your program:
 //
-//     stayPresent("http://127.0.0.1:4000", "devices", { key: "pump", meta: { on: true } })
+//     stayPresent(gatewayUrl, "devices", { key: "pump", meta: { on: true } })
 export async function stayPresent(url, topic, presence) { // presence: { key, meta }
   const send = (method, path, body) => new Promise((resolve, reject) => {
     setTimeout(reject, 10_000, new Error("no response")) // Node.js 18 can lose a request, and its abort
