@@ -3,7 +3,7 @@ import test, { describe } from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { gateway, member, until } from "./harness.mjs"
-import { manualBlocks, manualFile } from "./identity.mjs"
+import { manualFile } from "./identity.mjs"
 import { exitAfterTests, way } from "./network.mjs"
 
 exitAfterTests()
@@ -14,7 +14,7 @@ const loseFirstRequest = "const real = fetch; globalThis.fetch = () => { globalT
 const printsAda = (_, output) => output.includes("ada")
 const recipes = [
   ["Last seen", manualFile("docs/web/last_seen.mjs"), "", printsAda],
-  ["Ask who is online", manualBlocks("Ask who is online", "web/browsers.md")[0],
+  ["Ask who is online", manualFile("examples/who_is_online.mjs"),
     'console.log(await whoIsOnline("online").catch(() => whoIsOnline("online")))', printsAda],
   ["Leases", manualFile("examples/stay_present.mjs"), 'stayPresent("http://127.0.0.1:4000", "devices", { key: "pump" })',
     async a => (await a.ask("list", { topic: "devices" })).presences.length > 0],

@@ -7,7 +7,7 @@ import { EventSource } from "eventsource"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { createClient } from "@supabase/supabase-js"
 import { WebSocket, connect, gateway, join, member, named, raw, token, until } from "./harness.mjs"
-import { file, manualBlocks } from "./identity.mjs"
+import { file, manualBlocks, manualFile } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 import { languages, lastSeenReader } from "./readers.mjs"
 
@@ -22,7 +22,7 @@ async function started(t, ...args) {
 test("a backend learns who is online in a large room, and who may enter it", async t => {
   const a = await started(t)
   await a.ask("track_many", { as: "crowd", topic: "room:1", keys: [0, 2500] })
-  const code = ["Ask who is online", "Limit the size of a room"].map(x => manualBlocks(x, "web/browsers.md")[0]).join("")
+  const code = manualFile("examples/who_is_online.mjs")
   const { whoIsOnline, mayEnter } = new Function(code.replace("127.0.0.1:4000", a.http) + "return { whoIsOnline, mayEnter }")()
   assert.equal((await whoIsOnline("room:1")).size, 2500)
   assert.ok(await mayEnter("room:1", "k999", 2500))

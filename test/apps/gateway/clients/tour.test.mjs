@@ -9,14 +9,14 @@ import { dirname } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Socket } from "phoenix"
 import { Presence, Program, WebSocket, freePort, join, until, within } from "./harness.mjs"
-import { manualBlocks } from "./identity.mjs"
+import { manualBlocks, manualFile } from "./identity.mjs"
 import { exitAfterTests, way } from "./network.mjs"
 import { languages, lastSeenReader } from "./readers.mjs"
 
 exitAfterTests()
 
 const bin = dirname(process.env.ROLLCALL)
-const printed = heading => manualBlocks(heading, "web/browsers.md")[0]
+const printed = (heading, page) => manualBlocks(heading, `web/${page}.md`)[0]
 const sorted = all => [...all].sort().join()
 const matchOptions = readFileSync(process.env.ROLLCALL_DOCS + "/../examples/match.cpp", "utf8").match(/--leave-grace \w+/)?.[0].split(" ") ?? []
 
@@ -73,7 +73,7 @@ class Tour {
 
   constructor(t, cluster, front) {
     Object.assign(this, { t, cluster, front, ask: cluster.ask.bind(cluster), url: "http://" + front.address })
-    this.whoIsOnline = new Function(printed("Ask who is online").replace("127.0.0.1:4000", front.address) + "return whoIsOnline")()
+    this.whoIsOnline = new Function(manualFile("examples/who_is_online.mjs").replace("127.0.0.1:4000", front.address) + "return whoIsOnline")()
   }
   startReaders() { this.readers = languages.map(x => ({ ...lastSeenReader(this.t, x, this.url, "room:1"), name: x, online: new Set() })) }
   serveFrom(name) { this.front.to = Number(this.cluster.gateways.get(name).http.split(":")[1]) }
@@ -83,13 +83,12 @@ class Tour {
     await this.ask(home, "open", id, status)
   }
   openPage(id) {
-    const script = manualBlocks("Quickstart", "web/first-steps.md")[0]
-      .match(/phoenix\.mjs"\n([^]*)<\/script>/)[1].replace("127.0.0.1:4000", this.front.address)
+    const script = printed("Quickstart", "first-steps").match(/phoenix\.mjs"\n([^]*)<\/script>/)[1].replace("127.0.0.1:4000", this.front.address)
     class PageSocket extends Socket {
       constructor(url, options) { super(url, { ...options, transport: WebSocket }) }
     }
     const key = id.split("/")[0], element = {}
-    const page = new Function("Socket", "Presence", "prompt", "document", `${script}${printed("Set a status")}return { socket, update }`)(
+    const page = new Function("Socket", "Presence", "prompt", "document", `${script}${printed("Set a status", "browsers")}return { socket, update }`)(
       PageSocket, Presence, () => key, { querySelector: () => element })
     join(page.socket, "lobby", { key }) // Its user also plays a match.
     this.t.after(() => page.socket.disconnect())
