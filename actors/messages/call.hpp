@@ -141,7 +141,9 @@ public:
 private:
   struct state {
     state(std::shared_ptr<call_result<T>> x, errc y) : to(std::move(x)), broken(y) {}
-    ~state() { to->set(make_error(broken)); }
+    ~state() {
+      if (!to->has_result()) to->set(make_error(broken));
+    }
     state(const state&) = delete;
     state& operator=(const state&) = delete;
     std::shared_ptr<call_result<T>> to;

@@ -105,20 +105,15 @@ caf::error topic_asker::ask(const ask_any_msg& call, cluster::instant sent,
 
 caf::error topic_asker::ask(const service_ask& call, cluster::instant sent,
                             const reply_to<ask_reply>& reply) {
-  const auto request = std::make_shared<any_request>(
-      any_request{{{call.topic, {}, call.content}, ask_deadline(sent, call.timeout_ms)}, reply});
+  const auto deadline = ask_deadline(sent, call.timeout_ms);
+  if (call.how == detail::service_choice::by_key) {
+    if (auto refusal = check_limits(1, deadline)) return refusal;
+    return keys_.ask({call.topic, call.key, call.content, call.timeout_ms}, sent, reply);
+  }
+  const auto request =
+      std::make_shared<any_request>(any_request{{{call.topic, {}, call.content}, deadline}, reply});
   if (call.how == detail::service_choice::sticky) request->sticky_id = call.key;
-  if (call.how != detail::service_choice::by_key) return ask_one(request);
-  if (const auto code = check_names(format_limits, call.topic, call.key); code != errc::none)
-    return make_error(code);
-  request->attempt.key = call.key;
-  if (auto refusal = encode(*request)) return refusal;
-  if (auto refusal = check_limits(1, request->deadline)) return refusal;
-  keys_.ask_encoded(request->attempt, request->bytes, ms_until(request->deadline),
-                    [reply](expected<ask_reply> result, cluster::ask_status /*status*/) {
-                      reply(std::move(result));
-                    });
-  return {};
+  return ask_one(request);
 }
 
 caf::error topic_asker::ask_one(const std::shared_ptr<any_request>& request) {
