@@ -9,7 +9,9 @@ using listener_actor = rc::compat::extended<deaf_actor, caf::result<void>(rc::st
 
 std::size_t right_calls(listener_actor::pointer self, const rc::tracker& lobby) {
   rc::follow(self, lobby, rc::on_all());
+#if CAF_MAJOR_VERSION >= 1
   rc::follow_every(listener_actor::pointer_view{self}, lobby, rc::on_all(), rc::millis{1});
+#endif
   std::size_t bytes = 0;
   for (const auto one : lobby.list("room")) bytes += one.key().size();
   return lobby.subscribe_actor(listener_actor{self}, rc::on_all()) ? bytes : 0;
