@@ -1,4 +1,6 @@
 // With WRONG_CALLS, the compiler must reject each mistake, or warn of it.
+#include <caf/typed_actor_pointer.hpp>
+
 #include <rollcall/rollcall.hpp>
 
 namespace rc = rollcall;
