@@ -75,13 +75,24 @@ caf::actor_addr address_of(const Who& who) {
 
 namespace detail {
 
-/// False for a typed handle whose interface lacks the messages of a subscription.
-template <class Who>
-inline constexpr bool can_subscribe = true;
-template <class... Signatures>
-inline constexpr bool can_subscribe<caf::typed_actor<Signatures...>> = std::is_convertible_v<
-    caf::typed_actor<Signatures...>,
-    compat::typed_actor<caf::result<void>(state_msg), caf::result<void>(diff_msg)>>;
+/// The arguments are lists of signatures, or `caf::none_t` for a dynamically typed actor.
+template <class Needed, class Offered>
+inline constexpr bool offers_all = std::is_same_v<Needed, caf::none_t>;
+template <template <class...> class List, class... Needed, class... Offered>
+inline constexpr bool
+    offers_all<List<Needed...>, List<Offered...>> = (one_of<Needed, Offered...> && ...);
+
+/// Returns false for the handle or the `self` of a typed actor whose interface lacks a message.
+template <class Actor, class... Messages>
+constexpr bool may_handle() {
+  if constexpr (requires { typename std::remove_pointer_t<Actor>::signatures; }) {
+    using offered = typename std::remove_pointer_t<Actor>::signatures;
+    using needed = typename compat::typed_actor<caf::result<void>(Messages)...>::signatures;
+    return std::is_same_v<offered, caf::none_t> || offers_all<needed, offered>;
+  } else {
+    return true;
+  }
+}
 
 } // namespace detail
 
@@ -320,8 +331,9 @@ public:
   /// subscription.
   template <class Who> // NOLINTNEXTLINE(performance-unnecessary-value-param): `what` is moved
   [[nodiscard]] expected<std::uint64_t> subscribe_actor(const Who& who, selector what) const {
-    static_assert(detail::can_subscribe<Who>, "a typed subscriber needs result<void>(state_msg) "
-                                              "and result<void>(diff_msg) in its interface");
+    static_assert(detail::may_handle<Who, state_msg, diff_msg>(),
+                  "a typed subscriber needs result<void>(state_msg) and result<void>(diff_msg) in "
+                  "its interface");
     return do_subscribe(caf::actor_cast<caf::strong_actor_ptr>(address_of(who)), std::move(what));
   }
   [[nodiscard]] expected<void> unsubscribe(std::uint64_t id) const;
