@@ -159,6 +159,10 @@ constexpr entry look_up(errc x) noexcept {
   case errc::outcome_unknown:
     return {"outcome_unknown",
             "an actor may have handled the request: retry only if it is safe to repeat it"};
+  case errc::link_full:
+    return {"link_full",
+            "the message was not sent, because the link's write queue is full: wait for responses "
+            "before you send more, or raise max_write_queue"};
   }
   return {"unknown", "this release does not know the error code: upgrade rollcall"};
 }

@@ -313,6 +313,9 @@ std::vector<metric> metrics_of(const cluster_node& n) {
              s.passage_bytes);
   to.counter("rollcall_link_dropped_total", "frames dropped because there was no link or no shard",
              s.dropped());
+  to.counter("rollcall_messages_refused_total",
+             "messages to actors of other nodes that were too large, or found the link full",
+             s.messages_refused);
   const auto& state = *actors::access::state_of(n);
   to.seconds("rollcall_frozen_seconds_total",
              "time in which this node's process was frozen, without pauses under 0.6 s",

@@ -1,5 +1,7 @@
 #include "cluster/caf/guarded_broker.hpp"
 
+#include "cluster/caf/link_scribe.hpp"
+#include "cluster/caf/write_queue.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/library_turn.hpp"
 #include "cluster/wire/basp_check.hpp"
@@ -15,6 +17,7 @@
 #endif
 
 #include <chrono>
+#include <optional>
 #include <string_view>
 #include <type_traits>
 #include <utility>
@@ -24,9 +27,6 @@ namespace rollcall::cluster {
 namespace {
 
 namespace basp = caf::io::basp;
-
-/// The actors that a response passes through. Only CAF 0.17 has them.
-using stage_list = std::vector<caf::strong_actor_ptr>;
 
 #if ROLLCALL_CAF_0
 // The inspectors of CAF 0.17 ignore a failure inside a message, also inside that of an error.
@@ -97,9 +97,29 @@ bool is_link_request(const caf::message& content) {
          || content.match_elements<caf::unlink_atom, caf::strong_actor_ptr>();
 }
 
+/// The error that would replace a short response is no shorter, and must itself be essential.
+bool is_short_response(caf::message_id id, std::size_t payload) {
+  constexpr std::size_t longest_refusal = 384;
+  return id.is_response() && payload <= longest_refusal;
+}
+
+bool is_essential(caf::message_id id, const caf::message& content, std::size_t payload) {
+  return is_short_response(id, payload) || is_link_request(content)
+         || content.match_elements<caf::exit_msg>();
+}
+
+/// Requires a cause whose string can follow "because".
+caf::error not_sent(caf::message_id id, const caf::error& cause) {
+  const auto* const what = id.is_request()    ? "the request was not sent"
+                           : id.is_response() ? "the response was not sent"
+                                              : "a message to an actor of another node was dropped";
+  return make_error(code_of(cause), what + (", because " + rollcall::text_of(cause)));
+}
+
 } // namespace
 
-guarded_broker::guarded_broker(caf::actor_config& cfg, std::function<void(std::string)> log_loss)
+guarded_broker::guarded_broker(caf::actor_config& cfg,
+                               std::function<void(errc, std::string)> log_loss)
     : basp_broker(cfg),
       log_loss_(std::move(log_loss)),
       own_node_(compat::bytes_of(system(), system().node())),
@@ -116,13 +136,12 @@ caf::behavior guarded_broker::make_behavior() {
     [this](caf::io::new_data_msg& data) { read(data); },
 #if ROLLCALL_CAF_0
         [this](caf::forward_atom, caf::strong_actor_ptr& from, const stage_list& stages,
-               caf::strong_actor_ptr& to, caf::message_id id, const caf::message& content) {
-          write_message(from, to, id, content, !stages.empty());
-        },
+               caf::strong_actor_ptr& to, caf::message_id id,
+               const caf::message& content) { write_message(from, to, id, content, stages); },
 #else
         [this](caf::forward_atom, caf::strong_actor_ptr& from, caf::strong_actor_ptr& to,
                caf::message_id id,
-               const caf::message& content) { write_message(from, to, id, content, false); },
+               const caf::message& content) { write_message(from, to, id, content, {}); },
 #endif
   };
   return guarded.or_else(of_caf_);
@@ -152,48 +171,75 @@ void guarded_broker::pass_to_caf() {
   handlers(current_mailbox_element()->content());
 }
 
-void guarded_broker::log(const std::string& text) {
-  if (log_loss_ && losses_.news(text, clock().now())) log_loss_(text);
+void guarded_broker::log(const caf::error& loss) {
+  const auto text = rollcall::text_of(loss);
+  if (log_loss_ && losses_.news(text, clock().now())) log_loss_(code_of(loss), text);
 }
 
 // -- writing --------------------------------------------------------------------------
 
 void guarded_broker::write_message(const caf::strong_actor_ptr& from,
                                    const caf::strong_actor_ptr& to, caf::message_id id,
-                                   const caf::message& content, bool has_stages) {
+                                   const caf::message& content, const stage_list& stages) {
   library_turn::hold_sender(from);
   if (content.match_elements<caf::strong_actor_ptr>()) // It is the reply to a peer's `resolve`.
     library_turn::hold(content.get_as<caf::strong_actor_ptr>(0));
   if (!to) return;
   const auto connection = instance.tbl().lookup_direct(to->node());
-  failure failed;
-  if (connection && !has_stages && (!from || from->node() == this_node())) {
-    const auto from_id = from ? from->id() : caf::invalid_actor_id;
+  const auto from_id = from ? from->id() : caf::invalid_actor_id;
+  const bool is_relayed = from && from->node() != this_node();
+  const bool is_paced = from && dynamic_cast<const paced_sender*>(from->get()) != nullptr;
+  caf::error why;
+  if (connection && stages.empty() && !is_relayed) {
     if (from) system().registry().put(from_id, from); // The receiver may respond.
-    failed = append_message(
+    why = append_message(
         *connection,
-        {basp::message_type::direct_message, 0, 0, id.integer_value(), from_id, to->id()}, content);
+        {basp::message_type::direct_message, 0, 0, id.integer_value(), from_id, to->id()}, content,
+        is_paced);
   } else { // These are rare, so they can be serialized twice.
-    bytes unused;
-    caf::binary_serializer sink{context_for_inspectors(*this), unused};
-    if (instance.tbl().lookup(to->node())) failed = convert(sink, content);
-    if (!failed) pass_to_caf();
+    bytes payload;
+    caf::binary_serializer sink{context_for_inspectors(*this), payload};
+    if (const auto path = instance.tbl().lookup(to->node())) {
+      const auto failed = convert_payload(sink, stages, content);
+      const auto size = payload.size() + 2 * own_node_.size();
+      if (failed)
+        why = make_error(errc::cannot_travel, failed->describe());
+      else if (!is_paced)
+        why = admit(path->hdl, {from_id, size, is_essential(id, content, size), is_relayed},
+                    get_buffer(path->hdl).size());
+    }
+    if (!why) pass_to_caf();
   }
-  if (!failed) return;
+  if (!why) return;
   if (id.is_request())
-    respond_with_error(from, id.response_id(), cannot_travel("the request was not sent", *failed));
+    respond_with_error(from, id.response_id(), not_sent(id, why));
   else if (id.is_response())
-    respond_with_error(to, id, cannot_travel("the response was not sent", *failed));
+    respond_with_error(to, id, not_sent(id, why));
   else
-    log("a message to an actor of another node was dropped, because " + failed->describe());
+    log(not_sent(id, why));
 }
 
-guarded_broker::failure guarded_broker::append_message(caf::io::connection_handle connection,
-                                                       header head, const caf::message& content) {
+caf::error guarded_broker::admit(caf::io::connection_handle connection,
+                                 const outgoing_message& message, std::size_t queue_length) {
+  auto scribe = by_id(connection);
+  return scribe ? dynamic_cast<link_scribe&>(*scribe).admit(message, queue_length) : caf::error{};
+}
+
+/// Unlike `respond_with_error`, it needs no proxy, which would count against `max_remote_actors`.
+void guarded_broker::respond_over_link(const caf::node_id& node, caf::actor_id caller,
+                                       caf::message_id response, caf::error why) {
+  const auto connection = instance.tbl().lookup_direct(node);
+  if (!connection || caller == caf::invalid_actor_id) return;
+  const header head{basp::message_type::direct_message, 0, 0, response.integer_value(), 0, caller};
+  static_cast<void>(append_message(*connection, head, caf::make_message(std::move(why)), true));
+}
+
+caf::error guarded_broker::append_message(caf::io::connection_handle connection, header head,
+                                          const caf::message& content, bool is_paced) {
   auto& buffer = get_buffer(connection);
   const auto start = buffer.size();
   const stage_list no_stages;
-  failure failed;
+  std::optional<inspect_failure> failed;
 #if ROLLCALL_CAF_0
   auto payload = caf::make_callback([&](caf::serializer& sink) {
     failed = convert_payload(sink, no_stages, content);
@@ -207,11 +253,19 @@ guarded_broker::failure guarded_broker::append_message(caf::io::connection_handl
   });
   basp::instance::write(system(), context(), buffer, head, &payload);
 #endif
-  if (failed)
+  caf::error why;
+  if (failed) {
+    why = make_error(errc::cannot_travel, failed->describe());
+  } else if (!is_paced) {
+    const auto size = buffer.size() - start - basp::header_size;
+    const auto id = caf::make_message_id(head.operation_data);
+    why = admit(connection, {head.source_actor, size, is_essential(id, content, size)}, start);
+  }
+  if (why)
     buffer.resize(start);
   else
     flush(connection);
-  return failed;
+  return why;
 }
 
 // -- exit reasons ---------------------------------------------------------------------
@@ -240,7 +294,7 @@ void guarded_broker::report_exit(const caf::actor_addr& who, const caf::error& r
   if (!problem.empty()) {
     const auto text = "the exit reason of an actor was not sent to other nodes, because " + problem;
     sent = make_error(errc::cannot_travel, text);
-    log(text);
+    log(sent);
   }
   for (const auto& node : watchers.mapped()) send_basp_down_message(node, who.id(), sent);
 }
@@ -255,7 +309,7 @@ void guarded_broker::check_exit_reason(header& head, bytes& payload) {
   const auto failed = convert(source, reason);
   if (!failed) return;
   reason = cannot_travel("the exit reason of an actor of another node cannot be read", *failed);
-  log(rollcall::text_of(reason));
+  log(reason);
   payload.clear();
   caf::binary_serializer sink{context_for_inspectors(*this), payload};
   static_cast<void>(convert(sink, from, to, reason));
@@ -278,15 +332,47 @@ void guarded_broker::read(caf::io::new_data_msg& data) {
   configure_read(data.handle, caf::io::receive_policy::exactly(basp::header_size));
 }
 
+/// Returns false if CAF may pass the message on to that third node.
+bool guarded_broker::refuse_to_relay(const caf::node_id& from, const caf::node_id& to,
+                                     const header& head) {
+  const auto path = instance.tbl().lookup(to);
+  if (!path) return false;
+  const auto id = caf::make_message_id(head.operation_data);
+  const outgoing_message message{head.source_actor, head.payload_len,
+                                 is_short_response(id, head.payload_len), true};
+  const auto why = admit(path->hdl, message, get_buffer(path->hdl).size());
+  if (!why) return false;
+  if (id.is_request())
+    respond_over_link(from, head.source_actor, id.response_id(), not_sent(id, why));
+  else if (id.is_response())
+    respond_over_link(to, head.dest_actor, id, not_sent(id, why));
+  else
+    log(not_sent(id, why));
+  return true;
+}
+
 /// Returns false if CAF must handle the message. It then has no value that CAF cannot read.
 bool guarded_broker::read_message(caf::io::connection_handle connection, const header& head,
                                   const bytes& payload) {
   caf::binary_deserializer source{context_for_inspectors(*this), payload};
   auto last_hop = instance.tbl().lookup_direct(connection);
-  auto origin = last_hop;
+  caf::node_id origin; // CAF 0.17 reads an ID in place, which would change all its copies.
   const bool is_routed = head.operation == basp::message_type::routed_message;
-  if (caf::node_id target; is_routed && (convert(source, origin, target) || target != this_node()))
-    return false;
+  const auto id = caf::make_message_id(head.operation_data);
+  if (head.has(basp_dropped_request)) {
+    if (convert(source, origin) || payload.size() < own_node_.size()) return true;
+    const std::string_view all{reinterpret_cast<const char*>(payload.data()), payload.size()};
+    respond_over_link(origin, head.source_actor, id.response_id(),
+                      make_error(errc::cannot_travel, std::string{all.substr(own_node_.size())}));
+    return true;
+  }
+  if (is_routed) {
+    caf::node_id target;
+    if (convert(source, origin, target)) return false;
+    if (target != this_node()) return refuse_to_relay(origin, target, head);
+  } else {
+    origin = last_hop;
+  }
   const bool is_for_server = head.has(header::named_receiver_flag);
   const held_actor receiver{is_for_server ? nullptr : system().registry().get(head.dest_actor)};
   if (!origin || (!receiver && !is_for_server)) return false;
@@ -295,7 +381,6 @@ bool guarded_broker::read_message(caf::io::connection_handle connection, const h
     return origin == this_node() ? system().registry().get(head.source_actor)
                                  : proxies().get_or_put(origin, head.source_actor);
   };
-  const auto id = caf::make_message_id(head.operation_data);
   stage_list stages;
   caf::message content;
   set_last_hop(&last_hop); // It is the route to third nodes whose handles the message has.
@@ -321,7 +406,7 @@ bool guarded_broker::read_message(caf::io::connection_handle connection, const h
   } else if (id.is_response()) {
     respond_with_error(receiver, id, cannot_travel("the response cannot be read", *failed));
   } else {
-    log("a message from an actor of another node was dropped, because " + failed->describe());
+    log(cannot_travel("a message from an actor of another node was dropped", *failed));
   }
   return true;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cluster/caf/middleman.hpp"
+#include "cluster/mesh/write_budget.hpp"
 
 #include <caf/io/scribe.hpp>
 
@@ -32,6 +33,13 @@ private:
   bool reported_full_ = false;
 };
 
+struct outgoing_message {
+  caf::actor_id sender = caf::invalid_actor_id;
+  std::size_t payload = 0;   ///< Its size in bytes.
+  bool is_essential = false; ///< It also enters a full queue.
+  bool is_relayed = false;   ///< Its sender runs on another node.
+};
+
 /// Limits the write queue, and corrects how CAF handles two connections to one process.
 class link_scribe : public caf::io::scribe {
 public:
@@ -42,6 +50,9 @@ public:
   bool consume(compat::executor* context, const void* bytes, std::size_t n) override;
   void flush() override;
   void graceful_shutdown() override;
+  /// Returns why the message must not be appended to a `wr_buf` of that length, if there is a
+  /// reason. What is admitted within the application's budget never ends the link.
+  caf::error admit(const outgoing_message&, std::size_t queue_length);
 
 protected:
   connection_state& state() const noexcept { return *state_; }
@@ -71,6 +82,7 @@ private:
   unsigned consumed_ = 0;
   std::shared_ptr<connection_state> state_;
   std::shared_ptr<const connection_guard> guard_;
+  write_budget application_;
 };
 
 } // namespace rollcall::cluster

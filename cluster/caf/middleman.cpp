@@ -103,7 +103,7 @@ namespace io = caf::io;
 class link_broker : public guarded_broker {
 public:
   link_broker(caf::actor_config& cfg, std::shared_ptr<network_executor> executor,
-              std::function<void(std::string)> log_loss)
+              std::function<void(errc, std::string)> log_loss)
       : guarded_broker(cfg, std::move(log_loss)),
         executor_(executor ? executor->shared_from_this() : nullptr),
         keeps_executor_running_(std::move(executor)) {}
@@ -189,7 +189,7 @@ private:
 } // namespace
 
 caf::actor start_links(caf::actor_system& system, std::shared_ptr<network_executor> executor,
-                       std::function<void(std::string)> log_loss) {
+                       std::function<void(errc, std::string)> log_loss) {
   // Hidden, as CAF's own brokers: an application that waits for all actors does not wait for it.
   caf::actor_config cfg{&system.middleman().backend()};
   return system.spawn_impl<link_broker, caf::hidden + caf::lazy_init>(cfg, std::move(executor),
@@ -286,7 +286,10 @@ void link_scribe::succeed_previous_route() {
 link_scribe::link_scribe(io::connection_handle handle, std::shared_ptr<connection_state> state,
                          std::shared_ptr<const connection_guard> guard,
                          [[maybe_unused]] basp_role role)
-    : io::scribe(handle), state_(std::move(state)), guard_(std::move(guard)) {
+    : io::scribe(handle),
+      state_(std::move(state)),
+      guard_(std::move(guard)),
+      application_(guard_->max_write_queue) {
 #if ROLLCALL_CAF_0
   accepted_ = role == basp_role::accepted;
   route_ = std::make_shared<route>(route{{this}});
@@ -343,13 +346,32 @@ bool link_scribe::consume(caf::scheduler* context, const void* bytes, std::size_
 }
 #endif
 
+caf::error link_scribe::admit(const outgoing_message& message, std::size_t queue_length) {
+  const auto& rules = *guard_->rules;
+  if (message.sender == rules.endpoint && !message.is_relayed) return {};
+  const auto refuse = [this](errc code, const std::string& why) {
+    ++guard_->refused;
+    return make_error(code, why);
+  };
+  if (message.payload > rules.max_message_bytes)
+    return refuse(errc::too_large, "it exceeds max_message_bytes ("
+                                       + std::to_string(rules.max_message_bytes)
+                                       + "): send less, or raise that limit on all nodes");
+  application_.set_queue_length(queue_length);
+  if (application_.take(message.sender, basp_header_size + message.payload) || message.is_essential)
+    return {};
+  return refuse(errc::link_full, "the link to " + printable(state_->node(), 64)
+                                     + " has reached max_write_queue: send more slowly");
+}
+
 void link_scribe::flush() {
 #if ROLLCALL_CAF_0
   if (route_->is_broken) return wr_buf().clear();
 #endif
   write();
   // CAF itself has no limit for bytes that the peer does not read.
-  if (wr_buf().size() <= guard_->max_write_queue || full_) return;
+  application_.set_queue_length(wr_buf().size());
+  if (wr_buf().size() - application_.total() <= guard_->max_write_queue || full_) return;
   full_ = true;
   state_->cut();
   if (guard_->cut)

@@ -29,7 +29,7 @@ namespace rollcall::cluster {
 /// Starts a broker, which runs in CAF's network thread. End it with `end_links`. Without an
 /// executor, the backend of the middleman runs it. See `guarded_broker` for `log_loss`.
 caf::actor start_links(caf::actor_system&, std::shared_ptr<network_executor>,
-                       std::function<void(std::string)> log_loss = nullptr);
+                       std::function<void(errc, std::string)> log_loss = nullptr);
 
 /// Closes all connections of the broker after what waits for them has been written. All handles
 /// that came over them are dead then.
@@ -61,6 +61,7 @@ struct connection_guard {
   /// Called in CAF's network thread while a message arrives slowly (see `arrival_meter`).
   std::function<void(const connection_state&)> arriving;
   mutable std::atomic<std::uint64_t> dropped{0}; ///< messages that the rules refused
+  mutable std::atomic<std::uint64_t> refused{0}; ///< messages that `link_scribe::admit` refused
 };
 
 /// Connections on their way from the gate's thread to CAF's.

@@ -40,7 +40,7 @@ struct endpoint_config : cluster_options {
   /// Gets a warning if peers are slow to close their links. The endpoint has exited by then.
   std::function<void(std::string)> slow_end;
   /// Gets a warning, in CAF's network thread, if a value of the application cannot cross a link.
-  std::function<void(std::string)> message_lost;
+  std::function<void(errc, std::string)> message_lost;
 };
 
 struct started_endpoint {

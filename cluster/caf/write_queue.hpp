@@ -8,8 +8,12 @@
 
 namespace rollcall::cluster {
 
-/// Calls `done` in the I/O thread with the bytes that count against `max_write_queue` on the link
-/// to `peer`, or with 0 if there is no such link. They include the messages sent before this call.
+/// Marks an actor that keeps to the limits of a link by itself. Its messages are never refused,
+/// since a gap would go unnoticed.
+struct paced_sender {};
+
+/// Calls `done` in the I/O thread with the bytes in the write queue of the link to `peer`, or with
+/// 0 if there is no such link. They include the messages sent before this call.
 /// `broker` is the result of `start_links`.
 void measure_write_queue(const caf::actor& broker, const caf::node_id& peer,
                          std::function<void(std::size_t)> done);

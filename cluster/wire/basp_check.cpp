@@ -25,6 +25,7 @@ constexpr std::uint64_t answered_flag = std::uint64_t{1} << 62;
 /// 3 belong to streams, whose messages CAF does not check.
 constexpr unsigned queue_shift = 60;
 constexpr std::uint64_t last_plain_queue = 1;
+constexpr std::uint64_t request_number = (std::uint64_t{1} << queue_shift) - 1;
 constexpr std::size_t max_prefix = 1024;        ///< stack and types of a message
 constexpr unsigned max_handshakes = 8;          ///< a client sends two
 constexpr std::size_t max_hidden = 65'536;
@@ -191,6 +192,7 @@ basp_check::verdict basp_check::judge_header(std::size_t& prefix) {
                + ": raise max_message_bytes (--max-link-message-bytes) if your own nodes send such messages");
   if ((x.payload == 0) != (x.operation == op_heartbeat))
     return cut("a message of CAF's protocol has a payload of the wrong size");
+  if (!handshake && (x.flags & basp_dropped_request) != 0) return verdict::drop;
   switch (x.operation) {
   case op_server_handshake:
   case op_client_handshake:
@@ -199,7 +201,9 @@ basp_check::verdict basp_check::judge_header(std::size_t& prefix) {
     return judge_message(prefix);
   case op_routed: // routed by a third node: each pair of our nodes has its own link
     if (x.dest == 0) return cut("a message of CAF's protocol has no receiver");
-    return rules_->access == remote_actors::all ? verdict::pass : verdict::drop;
+    if (rules_->access != remote_actors::all) // It is dropped once its sender's node is known.
+      prefix = std::min<std::size_t>(x.payload, rules_->own_node.size());
+    return verdict::pass;
   case op_monitor:
   case op_down:
     if (x.data != 0 || (x.operation == op_down && (x.source == 0 || x.dest != 0)))
@@ -239,7 +243,7 @@ basp_check::verdict basp_check::judge_message(std::size_t& prefix) {
   if ((x.flags & named_receiver) != 0) return asked_++ == 0 ? verdict::ignore : verdict::drop;
   if (x.dest != rules_->endpoint
       && (rules_->access == remote_actors::none || rules_->hidden->contains(x.dest)))
-    return verdict::drop;
+    return drop_request(peer_node_, "its option reachable excludes that actor");
   if (x.source == 0) {
     // Endpoints always name themselves. CAF 1.x uses the sender of a message that it cannot read,
     // without a check for null, so there anonymous messages get the peer's endpoint as sender.
@@ -249,7 +253,8 @@ basp_check::verdict basp_check::judge_message(std::size_t& prefix) {
       name_sender(peer_endpoint_);
     }
   } else if (!may_send(x.source)) {
-    return verdict::drop;
+    return drop_request(peer_node_, "too many actors have used this link: let some of them quit, "
+                                    "or raise max_remote_actors on that node");
   } else if (x.dest == rules_->endpoint && peer_endpoint_ == 0) {
     peer_endpoint_ = x.source;
   }
@@ -296,7 +301,12 @@ basp_check::verdict basp_check::judge_payload(std::string_view prefix) {
   case op_direct:
     if (header_.dest == rules_->endpoint) return payload_to_endpoint(prefix);
     if (payload_to_application(prefix) == verdict::pass) return verdict::pass;
-    return drop_and_tell_caller(rules_->response_refusal);
+    if ((header_.data & response_flag) != 0) return drop_and_tell_caller(rules_->response_refusal);
+    return drop_request(peer_node_, "it contains a caf::message, an error or a system message: "
+                                    "send plain values, or set reachable to all on that node");
+  case op_routed:
+    return drop_request(prefix, "it came through a third node: send it from that node with a "
+                                "response promise, or set reachable to all on the receiver's node");
   default:
     return payload_between_nodes(prefix);
   }
@@ -351,10 +361,27 @@ basp_check::verdict basp_check::payload_to_endpoint(std::string_view x) {
 /// If the message is a response, its receiver gets the error instead of waiting for a timeout.
 basp_check::verdict basp_check::drop_and_tell_caller(const std::string& error) {
   if ((header_.data & response_flag) == 0 || error.empty()) return verdict::drop;
-  replacement_ = pending_.substr(0, basp_header_size) + error;
-  for (std::size_t i = 0; i < 4; ++i)
-    replacement_[4 + i] = static_cast<char>(error.size() >> (24 - 8 * i));
+  replace_payload(error);
   return verdict::drop;
+}
+
+/// If the message is a request to the application, its sender gets an error, too.
+basp_check::verdict basp_check::drop_request(std::string_view callers_node, std::string_view why) {
+  const auto& x = header_;
+  const bool is_request = (x.data & response_flag) == 0 && (x.data & request_number) != 0;
+  if (!is_request || x.source == 0 || x.dest == rules_->endpoint) return verdict::drop;
+  replace_payload(std::string{callers_node}
+                      .append("the other node has dropped the request, because ")
+                      .append(why));
+  replacement_[0] = static_cast<char>(op_direct);
+  replacement_[3] = static_cast<char>(basp_dropped_request);
+  return verdict::drop;
+}
+
+void basp_check::replace_payload(const std::string& payload) {
+  replacement_ = pending_.substr(0, basp_header_size) + payload;
+  for (std::size_t i = 0; i < 4; ++i)
+    replacement_[4 + i] = static_cast<char>(payload.size() >> (24 - 8 * i));
 }
 
 basp_check::verdict basp_check::payload_to_application(std::string_view x) const {

@@ -37,6 +37,9 @@ namespace rollcall::cluster {
 
 inline constexpr std::size_t basp_header_size = 32;
 inline constexpr std::size_t basp_max_small_payload = 4096; ///< of all operations but messages
+/// A flag that only the check sets. It marks what takes the place of a dropped request, so that the
+/// broker can tell the caller. The payload is the caller's node ID, followed by the reason.
+inline constexpr std::uint8_t basp_dropped_request = 0x80;
 inline constexpr std::string_view basp_refused_response_text =
     "the response was dropped, because it contains a caf::message, or has an error and over 4 KiB: "
     "respond with plain values or a shorter error";
@@ -137,6 +140,8 @@ private:
   verdict payload_to_endpoint(std::string_view);
   verdict payload_to_application(std::string_view) const;
   verdict drop_and_tell_caller(const std::string& error);
+  verdict drop_request(std::string_view callers_node, std::string_view why);
+  void replace_payload(const std::string&);
   bool may_send(std::uint64_t actor);
   void name_sender(std::uint64_t actor) noexcept;
   bool types_pass(std::string_view after_stack) const;

@@ -24,10 +24,12 @@ struct link_limits {
   std::size_t max_unfinished = 128;                 ///< incoming connections that are not links yet
   std::size_t max_connections_per_node = 8;         ///< connections of one node
   std::size_t max_connections_per_certificate = 64; ///< connections with one certificate
-  /// Size of one message; a larger one ends the link. Requires: at least 1 MiB, and at
-  /// least twice the `max_frame_bytes` of every tracker.
+  /// Size of one message; sending a larger one fails with `too_large`. Use the same value on all
+  /// nodes. Requires: at least 1 MiB, and at least twice the `max_frame_bytes` of every tracker.
   std::size_t max_message_bytes = 4 * 1024 * 1024;
-  std::size_t max_write_queue = 32 * 1024 * 1024; ///< bytes that wait for one peer to read them
+  /// Bytes of one actor that wait for one peer to read them; all actors together may have half as
+  /// many again. Further messages fail with `link_full`. This many of rollcall's own end the link.
+  std::size_t max_write_queue = 32 * 1024 * 1024;
   /// Actors of one link that have sent to us, or whose handles it has sent.
   std::size_t max_remote_actors = 65'536;
 };

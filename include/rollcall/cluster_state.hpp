@@ -87,6 +87,8 @@ struct cluster_stats {
   std::uint64_t links_lost = 0;    ///< links that failed, as opposed to being closed gracefully
   /// Peers whose presences this node shows now, although its copy of them is out of date.
   std::uint64_t peers_behind = 0;
+  /// Messages to actors of other nodes that were not sent: `too_large` and `link_full`.
+  std::uint64_t messages_refused = 0;
 
   /// Returns the number of dropped frames and packets, whatever the reason.
   std::uint64_t dropped() const noexcept {

@@ -66,10 +66,12 @@ enum class errc : std::uint8_t {
   // -- requests to a key
   not_delivered,   ///< no actor has got the request: a retry is safe
   outcome_unknown, ///< an actor may have handled the request: a retry may repeat its effect
+  // -- messages to actors of other nodes
+  link_full, ///< too many bytes wait for the link: the message was not sent
 };
 
 /// The number of codes, `none` included.
-inline constexpr std::size_t errc_count = static_cast<std::size_t>(errc::outcome_unknown) + 1;
+inline constexpr std::size_t errc_count = static_cast<std::size_t>(errc::link_full) + 1;
 
 std::string to_string(errc);
 

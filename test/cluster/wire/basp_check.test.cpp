@@ -335,3 +335,15 @@ TEST_CASE("basp: whatever passes of random and mutated bytes passes a second che
     if (!ok) REQUIRE_FALSE(check.why().empty());
   }
 }
+
+TEST_CASE("basp: a dropped request is passed on as a marker, which no peer can send") {
+  const basp_head request{direct_message, 0, 0, 5, 3, application};
+  const auto x = after_hello(message(request, typed("@message") + std::string(5000, 'x')));
+  CHECK(x.dropped == 1);
+  const auto payload = x.out.substr(basp_header_size);
+  CHECK(payload.starts_with(sender + "the other node has dropped the request"));
+  auto marker = request;
+  marker.flags = basp_dropped_request;
+  CHECK(x.out == message(marker, payload));
+  CHECK(is_dropped(x.out, remote_actors::all));
+}
