@@ -1,5 +1,7 @@
 #include "cluster/caf/actor_resolver.hpp"
 
+#include <memory>
+
 namespace rollcall::cluster {
 
 namespace {
@@ -51,19 +53,24 @@ caf::result<caf::strong_actor_ptr> actor_resolver::ask_shards(const std::vector<
                                                               const actor_number& who) {
   auto promise = compat::make_promise<caf::strong_actor_ptr>(self_);
   const auto id = to_shards_.open(promise, actor_ids(shards));
+  const auto is_uncertain = std::make_shared<bool>(false); // A shard is restarting.
   for (std::size_t i = 0; i < shards.size(); ++i) {
-    const auto add = [this, id, i](const resolved& found) {
+    const auto add = [this, id, i, is_uncertain](const resolved& found) {
+      if (found.handles.empty()) *is_uncertain = true;
       auto done =
           to_shards_.on_response(id, i, found.handles.empty() ? held_actor{} : found.handles[0]);
       if (!done) return;
       caf::strong_actor_ptr tracked;
       for (const auto& handle : done->handles)
         if (handle) tracked = handle.get();
-      done->caller.deliver(std::move(tracked));
+      if (!tracked && *is_uncertain)
+        done->caller.deliver(make_error(errc::unreachable));
+      else
+        done->caller.deliver(std::move(tracked));
     };
     // The peer has the timeout. One here would end the request while it is still in the mailbox.
     compat::request(self_, shards[i], caf::infinite, find_actors{{who}})
-        .then(add, [add](const caf::error&) { add({}); }); // A shard that has exited tracks nobody.
+        .then(add, [add](const caf::error&) { add({}); });
   }
   return promise;
 }

@@ -24,7 +24,8 @@ public:
   void on_channel_lost(std::uint64_t channel);
 
   bool has_room(const std::vector<caf::actor>& shards) const;
-  /// Responds with null if no shard tracks the actor. Requires at least one shard.
+  /// Responds with null if no shard tracks the actor, and with `unreachable` if one of them cannot
+  /// tell, because it has exited or not started. Requires at least one shard.
   caf::result<caf::strong_actor_ptr> ask_shards(const std::vector<caf::actor>& shards,
                                                 const actor_number&);
 
