@@ -1,6 +1,7 @@
 // The tables of options, and the rules that a row cannot say: of a tracker, then of a node.
 #include "rollcall/options.hpp"
 
+#include "base/down_period.hpp"
 #include "base/option_table.hpp"
 #include "base/user_file.hpp"
 
@@ -32,7 +33,7 @@ constexpr option_row<tracker_options> tracker_rows[] = {
     {"down-period", "down-period", "TIME",
      "how long a replica may be silent before its presences are hidden",
      [](tracker_options& x) -> option_value { return &x.down_period; }, option_form::any, 0, 0,
-     "broadcast-period * max-silent-periods * 2"},
+     "broadcast-period * max-silent-periods * 2, or more to cover a link-grace that you set"},
     {"permdown-period", "permdown-period", "TIME",
      "how long a replica may be silent before it is forgotten",
      [](tracker_options& x) -> option_value { return &x.permdown_period; }, option_form::any, 1,
@@ -184,14 +185,41 @@ problem check_period(std::string_view what, millis x, millis least, millis most)
              + " ms: use a value in that range");
 }
 
-millis tracker_options::effective_down_period() const noexcept {
-  if (down_period) return *down_period;
+millis shortest_down_period(const tracker_options& x) noexcept {
+  if (x.down_period) return *x.down_period;
   // Also called for options that are not validated, so it must not overflow.
   constexpr auto most = std::numeric_limits<millis::rep>::max();
-  auto period = broadcast_period.count();
-  if (period <= 0 || max_silent_periods == 0) return millis{0};
-  if (max_silent_periods > static_cast<std::uint64_t>(most / 2 / period)) return millis{most};
-  return millis{period * static_cast<millis::rep>(max_silent_periods) * 2};
+  auto period = x.broadcast_period.count();
+  if (period <= 0 || x.max_silent_periods == 0) return millis{0};
+  if (x.max_silent_periods > static_cast<std::uint64_t>(most / 2 / period)) return millis{most};
+  return millis{period * static_cast<millis::rep>(x.max_silent_periods) * 2};
+}
+
+namespace {
+
+/// The default does not count: whoever sets only short periods wants a short down period.
+bool has_chosen_grace(const tracker_options& x) noexcept {
+  return x.link_grace && x.link_grace != tracker_options{}.link_grace;
+}
+
+} // namespace
+
+millis tracker_options::effective_down_period() const noexcept {
+  const auto shortest = shortest_down_period(*this);
+  if (down_period || !has_chosen_grace(*this) || shortest == millis{0} || permdown_period <= shortest)
+    return shortest;
+  // Silence counts from the last heartbeat, which may be this old when the link is closed.
+  const auto margin = shortest / 2;
+  return std::max(shortest, std::min(*link_grace, permdown_period - millis{1} - margin) + margin);
+}
+
+std::string describe_capped_grace(const tracker_options& x) {
+  const auto down = x.effective_down_period();
+  if (!has_chosen_grace(x) || *x.link_grace <= down) return {};
+  return "link_grace is " + std::to_string(x.link_grace->count())
+         + " ms, but a lost node's presences are already hidden after the down period of "
+         + std::to_string(down.count()) + " ms: shorten link_grace, or "
+         + (x.down_period ? "leave down_period unset" : "raise permdown_period");
 }
 
 problem validate_down_period(millis down_period, millis broadcast_period) {

@@ -1,5 +1,6 @@
 #include "cluster/gossip/lives.hpp"
 
+#include "base/down_period.hpp"
 #include "crdt/slice.hpp"
 
 #include <algorithm>
@@ -9,7 +10,7 @@ namespace rollcall::cluster {
 namespace {
 
 std::size_t ticks_between_beats(const tracker_options& opt) {
-  const auto thirds = opt.effective_down_period().count() / (3 * opt.broadcast_period.count());
+  const auto thirds = shortest_down_period(opt).count() / (3 * opt.broadcast_period.count());
   const auto most = std::max<millis::rep>(0, thirds - 1);
   return std::min(opt.max_silent_periods, static_cast<std::size_t>(most));
 }

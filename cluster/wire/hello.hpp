@@ -67,7 +67,7 @@ struct hello {
     std::string name; ///< 1 to 256 bytes
     std::uint32_t pool_size = 1;
     millis broadcast_period{0};
-    millis down_period{0}; ///< the effective one
+    millis down_period{0}; ///< see `shortest_down_period`
     millis permdown_period{0};
     friend bool operator==(const tracker&, const tracker&) = default;
   };

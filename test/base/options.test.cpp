@@ -1,5 +1,6 @@
 #include "rollcall/options.hpp"
 
+#include "base/down_period.hpp"
 #include "test/catch.hpp"
 
 #include <functional>
@@ -38,6 +39,22 @@ TEST_CASE("options: the down period is twenty broadcast periods unless it is set
   CHECK(x.effective_down_period() == 600ms);
   x.down_period = 250ms;
   CHECK(x.effective_down_period() == 250ms);
+}
+
+TEST_CASE("options: the default down period covers a chosen link grace, and stays valid") {
+  tracker_options x{.link_grace = 60s};
+  CHECK(x.effective_down_period() == 75s);
+  CHECK(shortest_down_period(x) == 30s);
+  CHECK(describe_capped_grace(x).empty());
+  x.permdown_period = 40s;
+  CHECK(!validate(x));
+  CHECK(describe_capped_grace(x).ends_with("raise permdown_period"));
+  x.down_period = 30s;
+  CHECK(x.effective_down_period() == 30s);
+  CHECK(describe_capped_grace(x).ends_with("leave down_period unset"));
+  const tracker_options quick{.broadcast_period = 25ms};
+  CHECK(quick.effective_down_period() == 500ms);
+  CHECK(describe_capped_grace(quick).empty());
 }
 
 TEST_CASE("options: the default down period of absurd options does not overflow") {

@@ -172,6 +172,7 @@ TEST_CASE("a node never takes a life that it would not believe after a restart")
 TEST_CASE("presences of a former life leave after down_period, however long link_grace is") {
   auto s = settings::calm(2);
   s.options.link_grace = 1h;
+  s.options.down_period = 30s;
   world w{1, s};
   w.start_all();
   w.run_until(10s);

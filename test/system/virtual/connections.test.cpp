@@ -1,7 +1,9 @@
 // How connections begin and end. runs/links.cpp and runs/handles.cpp check the same at random.
+#include "cluster/runtime/caf_actors.hpp"
 #include "rollcall/rollcall.hpp"
 #include "rollcall/testing.hpp"
 #include "test/actors/virtual_nodes.hpp"
+#include "test/system/virtual/notice_log.hpp"
 
 #include <map>
 #include <memory>
@@ -64,6 +66,25 @@ void seed_is_a(cluster_options& options) { options.seeds.resize(1); }
 void become_b(cluster_options& options) {
   seed_is_a(options);
   options.node_name = "b";
+}
+
+TEST_CASE("a link_grace above the usual down period is kept in full, or gets a warning") {
+  const fixture::notice_log log;
+  const std::string story = GENERATE("crash", "hang", "down_period");
+  CAPTURE(story);
+  tracker_options options{.link_grace = 60s};
+  if (story == "down_period") options.down_period = 30s;
+  fixture::virtual_nodes net;
+  const auto a = net.started("a", options);
+  REQUIRE(net.started("b", {}).track_lease("room", "ada", {}, 1h));
+  net.advance(8s);
+  story == "hang" ? net.pause("b") : net.crash("b");
+  net.advance(59s);
+  CHECK(a.count("room") == (story == "down_period" ? 0 : 1));
+  net.advance(7s);
+  CHECK(a.count("room") == 0);
+  CHECK(log.count("link_grace is 60000 ms") == (story == "down_period" ? 1 : 0));
+  CHECK(log.count("other periods") == 0);
 }
 
 TEST_CASE("the handles of a peer that hangs end within 30 s") {
