@@ -16,6 +16,10 @@
 // and by `tolerated_lateness` more, so that renewals that queued meanwhile are handled
 // first.
 //
+// Deadlines count running time, so a freeze of the process extends them, too. But a lease that has
+// expired in real time by the end of a block or a freeze lasts at most `grace_after_freeze` more.
+// Its client may be alive, and gets that long to renew it.
+//
 // Pure: no CAF, no clock. Thread-safety: none.
 #pragma once
 
@@ -38,11 +42,25 @@ public:
   static constexpr duration precision{100};
   static constexpr duration tolerated_lateness{1000};
 
+  struct moment {
+    moment(instant running_time, duration frozen_time = {}) noexcept
+        : running(running_time), frozen(frozen_time) {}
+    instant real() const noexcept { return running + frozen; }
+
+    instant running;
+    duration frozen; ///< the length of all freezes so far
+  };
+
+  explicit lease_table(duration grace_after_freeze) : grace_(grace_after_freeze) {}
+  duration grace_after_freeze() const noexcept { return grace_; }
+  /// Call it soon after each freeze; it may change `wake_at`. Complexity: O(1) without a new one.
+  void notice_freezes(moment now);
+
   /// Adds a lease and returns its number. Numbers are never reused.
-  std::uint64_t add(std::uint64_t token, duration ttl, instant now);
+  std::uint64_t add(std::uint64_t token, duration ttl, moment now);
   /// Renews a lease for `ttl` from now, or for its present ttl. Returns false if there is no
   /// lease with that number and token.
-  bool renew(std::uint64_t number, std::uint64_t token, std::optional<duration> ttl, instant now);
+  bool renew(std::uint64_t number, std::uint64_t token, std::optional<duration> ttl, moment now);
   /// Idempotent: succeeds even if there is no such lease.
   void remove(std::uint64_t number);
 
@@ -63,7 +81,7 @@ public:
 
   /// Removes at most `most` leases whose deadline has passed. Returns their numbers in order
   /// of their deadlines.
-  std::vector<std::uint64_t> take_due(instant now, std::size_t most);
+  std::vector<std::uint64_t> take_due(moment now, std::size_t most);
   /// Returns when to call `take_due`; nothing without leases. An earlier call is allowed.
   std::optional<instant> wake_at() const;
 
@@ -76,6 +94,7 @@ private:
     duration ttl;
     instant deadline; ///< without lost time, see `lost_`
     instant queued;   ///< time of its valid entry in the queue
+    instant real_deadline;
   };
   struct entry {
     instant at;
@@ -85,13 +104,17 @@ private:
 
   void push(entry);
   void pop();
+  void rebuild();
   void rebuild_if_mostly_stale();
-  instant our_time(instant now) const noexcept { return now - lost_; }
+  void shorten_expired(moment now);
+  instant our_time(moment now) const noexcept { return now.running - lost_; }
 
   std::unordered_map<std::uint64_t, lease_state> leases_;
   std::vector<entry> queue_; ///< a min-heap by time
   std::uint64_t next_ = first_lease_number;
   duration lost_{0}; ///< time in which renewals could not be received
+  duration frozen_{0}; ///< the freezes that were noticed
+  duration grace_;
 };
 
 } // namespace rollcall::actors

@@ -1,6 +1,7 @@
 #include "cluster/gossip/drains.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace rollcall::cluster {
 
@@ -13,6 +14,7 @@ void drains::on(const op_drain& e) {
   }
   const auto until = ctx_.now + e.lease;
   drain_ = drain_ ? std::min(*drain_, until) : until;
+  real_drain_ = std::min(real_drain_, until + ctx_.frozen_time);
   ctx_.st.set_leaving(ctx_.st.self(), true);
   ctx_.deadlines.set_no_later_than(due::lease, *drain_);
   if (!drain_wait_ends_) {
@@ -49,7 +51,7 @@ void drains::hear_drain_fields(peer& p, const frame& f) {
   p.drain_heard |= f.drain_heard && find_clock(f.clocks, ctx_.st.self()) != nullptr;
   if (f.drain) {
     const bool news = !p.life->lease;
-    hear_of_drain(*p.life, *f.drain);
+    hear_of_drain(p, *f.drain);
     // A node that was frozen past its drain still has presences, which may arrive before a timer.
     if (news && *f.drain == instant{0}) end_lease(*p.life);
     if (news && p.link.up)
@@ -62,11 +64,14 @@ void drains::hear_drain_fields(peer& p, const frame& f) {
 
 /// The lease is cut to permdown_period: a replica must not be shown for longer than its
 /// end is remembered.
-void drains::hear_of_drain(peer_life& life, instant left) {
+void drains::hear_of_drain(peer& p, instant left) {
+  auto& life = *p.life;
   const auto until = ctx_.now + std::min<instant>(left, ctx_.opt.permdown_period);
   if (!life.lease) known_drains_.note_drain(life);
   life.lease = life.lease ? std::min(*life.lease, until) : until;
-  life.real_lease = std::min(life.real_lease, until + ctx_.frozen_time);
+  const auto age = ctx_.now < backlog_read_at_ ? p.link.backlog_age : instant{0};
+  life.real_lease = std::min(life.real_lease, until + ctx_.frozen_time - age);
+  if (age != instant{0}) shorten(*life.lease, life.real_lease);
   if (life.lease_over) return;
   ctx_.st.set_leaving(life.id, true);
   ctx_.deadlines.set_no_later_than(due::lease, *life.lease);
@@ -176,6 +181,31 @@ void drains::forget_lingering_of(std::string_view name) {
   ++ctx_.stats.evicted;
   ctx_.st.drop(first->id, first->why);
   lingering_.erase(first);
+}
+
+// -- freezes ------------------------------------------------------------------
+
+void drains::notice_freezes() {
+  const auto length = ctx_.frozen_time - std::exchange(known_frozen_time_, ctx_.frozen_time);
+  if (length == instant{0}) return;
+  // Reading full socket buffers takes far less. Later frames are new, as the peer was frozen, too.
+  backlog_read_at_ = ctx_.now + instant{1000};
+  if (drain_) shorten(*drain_, real_drain_);
+  for (auto& [name, p] : ctx_.peers) {
+    // A peer that runs gives up its link early in a long freeze, and sends nothing more on it.
+    p.link.backlog_age = std::max(length - ctx_.grace_after_freeze, instant{0});
+    if (p.life && p.life->lease) shorten(*p.life->lease, p.life->real_lease);
+  }
+  for (auto& x : lingering_)
+    if (x.is_drain) shorten(x.until, x.real_until);
+}
+
+/// The grace lets this node learn who has moved, so that those users are never shown as offline.
+void drains::shorten(instant& until, instant real_until) {
+  const auto latest = ctx_.now + std::max(real_until - ctx_.real_now(), ctx_.grace_after_freeze);
+  if (until <= latest) return;
+  until = latest;
+  ctx_.deadlines.set_no_later_than(due::lease, until);
 }
 
 // -- copies that a peer has passed on -------------------------------------------

@@ -22,11 +22,13 @@ public:
 
   /// Call it for each frame of a peer that is up.
   void hear_drain_fields(peer&, const frame&);
-  void hear_of_drain(peer_life&, instant left);
+  void hear_of_drain(peer&, instant left);
   /// Ends our copy of the peer's slice. It stays visible if it has a lease.
   void linger_or_drop(const peer&, bool final, leave_reason);
   bool evict_lingering();
   void check_leases();
+  /// Call it before each step. It shortens the drains that have gone on during a freeze.
+  void notice_freezes();
 
   /// Returns when the drain of a visible copy ends, or nothing if there is no such drain.
   std::optional<instant> end_of_drain(const replica_id&) const;
@@ -50,6 +52,7 @@ private:
   };
 
   std::optional<instant> lease_of_ended(const peer&, leave_reason) const;
+  void shorten(instant& until, instant real_until);
   void end_lease(peer_life&);
   bool awaits_successor(const ended_life&) const;
   void forget_lingering_of(std::string_view name);
@@ -61,6 +64,9 @@ private:
   std::optional<instant> drain_wait_ends_; ///< with `drain_`: the drain is answered by then
   bool drained_ = false;                   ///< our lease is over
   std::vector<ended_life> lingering_;      ///< over, and still shown
+  instant real_drain_ = instant::max();    ///< It is `drain_` in real time.
+  instant known_frozen_time_{0};
+  instant backlog_read_at_{0}; ///< Until then, a frame may have waited during a freeze.
 };
 
 } // namespace rollcall::cluster

@@ -249,6 +249,7 @@ actions gossip::step_unpublished(const event& ev, instant now) {
   m.ctx_.out.reports = m.ctx_.spare_reports.take();
   m.ctx_.sweep_now = false;
   const bool closed = m.closed;
+  m.drains_.notice_freezes();
   std::visit(
       [&]<class E>(const E& e) {
         if (!closed)
@@ -267,7 +268,10 @@ actions gossip::step(const event& ev, instant now) {
   return todo;
 }
 void gossip::publish() { impl_->ctx_.st.publish(); }
-void gossip::set_frozen_time(instant x) noexcept { impl_->ctx_.frozen_time = x; }
+void gossip::set_frozen_time(instant total, instant grace) noexcept {
+  impl_->ctx_.frozen_time = total;
+  impl_->ctx_.grace_after_freeze = grace;
+}
 bool gossip::draining() const noexcept { return impl_->drains_.is_draining(); }
 bool gossip::drain_waits() const { return !impl_->closed && impl_->drains_.drain_waits(); }
 std::string gossip::missing_drained() const { return impl_->drain_transfer_.missing(); }

@@ -298,7 +298,8 @@ public:
   actions step_unpublished(const event&, instant now);
   void publish();
   /// Says how much time `now` has left out so far. Peers are told the rest of a drain in real time.
-  void set_frozen_time(instant) noexcept;
+  /// After a freeze, a drain lasts for its real rest, or for up to `grace` if that is longer.
+  void set_frozen_time(instant total, instant grace) noexcept;
   /// Returns processed actions so that the next step reuses their buffers.
   void take_back(actions) noexcept;
 

@@ -54,6 +54,7 @@ public:
   // of the step under way
   instant now{0};
   instant frozen_time{0};
+  instant grace_after_freeze{0};
   /// Returns `now` with the freezes of this process, which the peers have counted.
   instant real_now() const noexcept { return now + frozen_time; }
   actions out;

@@ -27,7 +27,7 @@ void shard_driver::shut_down(bool bye) {
 actions shard_driver::step(const event& input) {
   host_->before_step(input);
   const auto at = host_->now();
-  machine_->set_frozen_time(host_->frozen_time());
+  machine_->set_frozen_time(host_->frozen_time(), host_->grace_after_freeze());
   is_mid_step_ = true;
   auto did = machine_->step_unpublished(input, at);
   is_mid_step_ = false;

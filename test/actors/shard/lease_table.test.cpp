@@ -13,11 +13,12 @@ using numbers = std::vector<std::uint64_t>;
 namespace {
 
 constexpr std::size_t no_limit = 1'000'000;
+constexpr instant grace = 8s;
 
 } // namespace
 
 TEST_CASE("a lease that is not renewed ends after its ttl, and not before") {
-  lease_table t;
+  lease_table t{grace};
   const auto a = t.add(1, 10s, instant{0});
   CHECK(rollcall::is_lease(a));
   CHECK(t.wake_at() == instant{10s});
@@ -28,7 +29,7 @@ TEST_CASE("a lease that is not renewed ends after its ttl, and not before") {
 }
 
 TEST_CASE("a renewed lease lasts for its ttl from the renewal on") {
-  lease_table t;
+  lease_table t{grace};
   const auto a = t.add(1, 10s, instant{0});
   CHECK(t.renew(a, 1, {}, instant{8s}));
   CHECK(t.take_due(instant{10s}, no_limit).empty());
@@ -39,7 +40,7 @@ TEST_CASE("a renewed lease lasts for its ttl from the renewal on") {
 }
 
 TEST_CASE("a renewal may change the ttl, to a longer and to a shorter one") {
-  lease_table t;
+  lease_table t{grace};
   const auto a = t.add(1, 10s, instant{0}), b = t.add(2, 10s, instant{0});
   CHECK(t.renew(a, 1, 60s, instant{1s}));
   CHECK(t.renew(b, 2, 2s, instant{1s}));
@@ -51,7 +52,7 @@ TEST_CASE("a renewal may change the ttl, to a longer and to a shorter one") {
 }
 
 TEST_CASE("without its token a lease is not renewed") {
-  lease_table t;
+  lease_table t{grace};
   const auto a = t.add(1, 10s, instant{0});
   CHECK_FALSE(t.renew(a, 2, {}, instant{1s}));
   CHECK_FALSE(t.holds(a, 2));
@@ -60,7 +61,7 @@ TEST_CASE("without its token a lease is not renewed") {
 }
 
 TEST_CASE("numbers of leases are never reused") {
-  lease_table t;
+  lease_table t{grace};
   const auto a = t.add(1, 10s, instant{0});
   t.remove(a);
   t.remove(a); // idempotent
@@ -68,7 +69,7 @@ TEST_CASE("numbers of leases are never reused") {
 }
 
 TEST_CASE("leases that end together are taken in pieces, in the order of their ends") {
-  lease_table t;
+  lease_table t{grace};
   const auto c = t.add(1, 3s, instant{0}), a = t.add(1, 2600ms, instant{0}),
              b = t.add(1, 2800ms, instant{0});
   CHECK(t.take_due(instant{3s}, 2) == numbers{a, b});
@@ -77,27 +78,42 @@ TEST_CASE("leases that end together are taken in pieces, in the order of their e
 }
 
 TEST_CASE("deadlines that are close together share one wake-up") {
-  lease_table t;
+  lease_table t{grace};
   for (int i = 1; i <= 100; ++i) t.add(1, 10s + std::chrono::milliseconds{i}, instant{0});
   CHECK(t.wake_at() == instant{10'100});
   CHECK(t.take_due(instant{10'100}, no_limit).size() == 100);
 }
 
 TEST_CASE("the time while the process was suspended does not count for leases") {
-  lease_table t;
+  lease_table t{grace};
   const auto a = t.add(1, 10s, instant{0}), b = t.add(2, 30s, instant{0});
   // The process was suspended from 5 s to 65 s, so the wake-up for 10 s comes at 65 s.
   CHECK(t.take_due(instant{65s}, no_limit).empty()); // 1 s more, for queued renewals
   CHECK(t.take_due(instant{66s}, no_limit) == numbers{a});
-  CHECK(t.wake_at() == instant{86s});
+  CHECK(t.wake_at() == instant{72'900}); // It has expired in real time.
   CHECK(t.renew(b, 2, {}, instant{70s}));
   CHECK(t.take_due(instant{86s}, no_limit).empty());
   CHECK(t.take_due(instant{99s}, no_limit).empty());
   CHECK(t.take_due(instant{100s}, no_limit) == numbers{b});
 }
 
+TEST_CASE("a freeze shortens only the leases that have expired in real time") {
+  lease_table t{grace};
+  const auto soon = t.add(1, 3s, instant{0}), expired = t.add(1, 600s, instant{0}),
+             renewed = t.add(1, 600s, instant{0}), longer = t.add(1, 2h, instant{0});
+  CHECK(t.renew(renewed, 1, {}, {1s, 1h})); // before the table has noticed the freeze
+  t.notice_freezes({1s, 1h});
+  CHECK(t.take_due({3s, 1h}, no_limit) == numbers{soon});
+  CHECK(t.wake_at() == instant{8900});
+  CHECK(t.take_due({8900ms, 1h}, no_limit) == numbers{expired});
+  CHECK(t.take_due({600s, 1h}, no_limit).empty());
+  CHECK(t.take_due({601s, 1h}, no_limit) == numbers{renewed});
+  CHECK(t.take_due({2h - 1ms, 1h}, no_limit).empty());
+  CHECK(t.take_due({2h, 1h}, no_limit) == numbers{longer});
+}
+
 TEST_CASE("a renewal that waited while the process was suspended is in time") {
-  lease_table t;
+  lease_table t{grace};
   const auto a = t.add(1, 10s, instant{0});
   CHECK(t.renew(a, 1, {}, instant{65s})); // in the mailbox before the timer's message
   CHECK(t.take_due(instant{65s}, no_limit).empty());
@@ -105,7 +121,7 @@ TEST_CASE("a renewal that waited while the process was suspended is in time") {
 }
 
 TEST_CASE("the time while there was no lease does not count as suspension") {
-  lease_table t;
+  lease_table t{grace};
   const auto a = t.add(1, 10s, instant{0}), b = t.add(2, 20s, instant{0});
   t.remove(a);
   t.remove(b);
@@ -118,7 +134,7 @@ TEST_CASE("the time while there was no lease does not count as suspension") {
 }
 
 TEST_CASE("removed and shortened leases do not make the queue of deadlines grow") {
-  lease_table t;
+  lease_table t{grace};
   for (int i = 0; i < 10'000; ++i) {
     const auto a = t.add(1, 24h, instant{0});
     t.renew(a, 1, 23h, instant{0});
@@ -134,7 +150,7 @@ TEST_CASE("removed and shortened leases do not make the queue of deadlines grow"
 TEST_CASE("leases end at the same time as in a simple model") {
   std::mt19937 random{7};
   for (int run = 0; run < 20; ++run) {
-    lease_table t;
+    lease_table t{grace};
     std::map<std::uint64_t, std::pair<std::chrono::milliseconds, instant>> model; // ttl, deadline
     instant now{0};
     const auto draw = [&](int most) {

@@ -59,6 +59,58 @@ TEST_CASE("a lease that nobody renews has only the rest of its time after a free
   CHECK(net.on("a").count("room") == 0);
 }
 
+TEST_CASE("a lease that expires during a freeze can be renewed for link-timeout plus link-grace") {
+  fixture::two_nodes net{tracker_options{}};
+  REQUIRE(net.a.track_lease("abandoned", "ada", {}, 30s));
+  REQUIRE(net.a.track_lease("longer", "bob", {}, 45s));
+  const auto renewed = net.a.track_lease("renewed", "eve", {}, 30s)->lease;
+  net.advance(1s);
+  net.pause("a");
+  net.advance(40s);
+  net.resume("a");
+  net.advance(7500ms);
+  CHECK(net.a.renew(renewed));
+  net.advance(550ms);
+  for (const auto& lobby : {net.a, net.b}) CHECK(lobby.count("abandoned") == 0);
+  net.advance(25s);
+  CHECK(net.b.count("renewed") == 1);
+  CHECK(net.b.count("longer") == 1);
+}
+
+TEST_CASE("a drain that ends during a freeze lasts for link-timeout plus link-grace after it") {
+  const std::string story = GENERATE("heard before", "heard after", "its own");
+  CAPTURE(story);
+  fixture::two_nodes net{tracker_options{}};
+  const auto& draining = story == "its own" ? net.a : net.b;
+  REQUIRE(draining.track_lease("room", "ada", {}, 2h));
+  net.advance(1s);
+  if (story == "heard after") net.pause("a");
+  REQUIRE(draining.drain(60s));
+  net.stop("b");
+  if (story != "heard after") net.pause("a");
+  net.advance(10min);
+  net.resume("a");
+  net.advance(7s);
+  CHECK(net.a.count("room") == 1); // She may have moved to a node that has no link yet.
+  net.advance(1100ms);
+  CHECK(net.a.count("room") == 0);
+}
+
+TEST_CASE("a drain that outlasts a freeze ends on time") {
+  fixture::two_nodes net{tracker_options{}};
+  REQUIRE(net.b.track_lease("room", "ada", {}, 2h));
+  net.advance(1s);
+  REQUIRE(net.b.drain(60s));
+  net.stop("b");
+  net.pause("a");
+  net.advance(30s);
+  net.resume("a");
+  net.advance(29s);
+  CHECK(net.a.count("room") == 1);
+  net.advance(1100ms);
+  CHECK(net.a.count("room") == 0);
+}
+
 TEST_CASE("the timeout of a caller runs on during a freeze") {
   auto result = errc::none;
   lobbies net;
