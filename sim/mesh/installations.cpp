@@ -131,7 +131,7 @@ private:
       if (x.refusal == refusal_kind::cluster_name) config.cluster = "another";
       config.address = to_string(address_of(x));
     });
-    x.starting.emplace(world_.now, failure_times::alone_after);
+    x.starting.emplace(world_.now, rollcall::detail::default_alone_after);
     x.required = std::move(required);
   }
 

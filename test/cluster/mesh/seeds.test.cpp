@@ -272,10 +272,12 @@ TEST_CASE("a restarted node that is its own only seed waits for its peers, which
     w.start(seed % 2 == 0 ? "a" : "z", 1, {0});
     REQUIRE(w.run_until([&] { return w.full_mesh(); }, 30s));
     seed % 3 == 0 ? w.kill(before) : w.leave(before);
+    if (seed % 4 >= 2) w.black.insert(0); // Its host is down, too, so dials time out.
     w.run(millis{100 + w.pick(seed % 5 == 0 ? 1'500'000 : 20'000)});
+    w.black.clear();
     const auto& after = w.start("m", 0, {0});
     CHECK_FALSE(after.machine->contacts().empty()); // Readiness waits while none is linked.
-    CHECK(w.run_until([&] { return w.full_mesh(); }, 4s)); // `alone_after` is 5 s.
+    CHECK(w.run_until([&] { return w.full_mesh(); }, failure_times::discovery));
   }
 }
 
