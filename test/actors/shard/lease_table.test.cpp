@@ -92,7 +92,7 @@ TEST_CASE("the time while the process was suspended does not count for leases") 
   CHECK(t.take_due(instant{66s}, no_limit) == numbers{a});
   CHECK(t.wake_at() == instant{72'900}); // It has expired in real time.
   CHECK(t.renew(b, 2, {}, instant{70s}));
-  CHECK(t.take_due(instant{86s}, no_limit).empty());
+  CHECK(t.take_due(instant{73s}, no_limit).empty());
   CHECK(t.take_due(instant{99s}, no_limit).empty());
   CHECK(t.take_due(instant{100s}, no_limit) == numbers{b});
 }

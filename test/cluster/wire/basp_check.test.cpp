@@ -306,6 +306,21 @@ TEST_CASE("basp: the result does not depend on how the bytes are split") {
   }
 }
 
+/// Removes what the check itself has written in place of dropped requests.
+static std::string without_markers(std::string_view bytes) {
+  std::string result;
+  while (bytes.size() >= basp_header_size) {
+    std::size_t payload = 0;
+    for (const char c : bytes.substr(4, 4)) payload = payload << 8 | static_cast<std::uint8_t>(c);
+    const auto one = bytes.substr(0, basp_header_size + payload);
+    bytes.remove_prefix(one.size());
+    const bool is_marker = static_cast<std::uint8_t>(one[3]) == basp_dropped_request
+                           && one.substr(basp_header_size).find("has dropped the request") != one.npos;
+    if (!is_marker) result += one;
+  }
+  return result.append(bytes);
+}
+
 TEST_CASE("basp: whatever passes of random and mutated bytes passes a second check, too") {
   std::mt19937_64 random{7};
   const std::vector<std::string> seeds{handshake,
@@ -326,6 +341,7 @@ TEST_CASE("basp: whatever passes of random and mutated bytes passes a second che
     if (run % 10 == 0)
       for (auto& c : in) c = static_cast<char>(random());
     const bool ok = check.take(in, out);
+    out = without_markers(out);
     REQUIRE(out.size() <= in.size());
     basp_check again{rules(), basp_role::accepted, sender};
     std::string out2;

@@ -73,9 +73,9 @@ public:
         auto pending = compat::request(self, to, 1min, caf::message{content});
         const auto failed = [result](const caf::error& why) { result->push_back(why); };
         if (content.match_elements<std::uint32_t>())
-          pending.then([result](const std::string&) { result->emplace_back(); }, failed);
+          std::move(pending).then([result](const std::string&) { result->emplace_back(); }, failed);
         else
-          pending.then([result] { result->emplace_back(); }, failed);
+          std::move(pending).then([result] { result->emplace_back(); }, failed);
       }
     });
     advance(200ms);
