@@ -34,12 +34,12 @@ caf::behavior stalled_shard(caf::event_based_actor* self, const caf::actor& endp
   return {[](const link_changed&) {},
           [self, asked, waiting](const find_actors&) -> caf::result<resolved> {
             ++*asked;
-            if (!*waiting) return resolved{{nullptr}};
+            if (!*waiting) return resolved{{held_actor{}}};
             (*waiting)->push_back(self->make_response_promise());
             return caf::delegated<resolved>{};
           },
           [waiting](bool) {
-            for (auto& x : **waiting) x.deliver(resolved{{nullptr}});
+            for (auto& x : **waiting) x.deliver(resolved{{held_actor{}}});
             waiting->reset();
           }};
 }
