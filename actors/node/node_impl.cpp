@@ -36,9 +36,8 @@ expected<cluster::endpoint_config> make_endpoint_config(caf::actor_system& syste
   config.slow_end = [node = config.node_name](std::string text) {
     actors::notify({notice_level::warning, "slow_end", errc::none, node, {}, std::move(text)});
   };
-  config.message_lost = [node = config.node_name](std::string text) {
-    actors::notify(
-        {notice_level::warning, "message_lost", errc::cannot_travel, node, {}, std::move(text)});
+  config.message_lost = [node = config.node_name](errc code, std::string text) {
+    actors::notify({notice_level::warning, "message_lost", code, node, {}, std::move(text)});
   };
   if (config.tls) {
     const cluster::openssl_use first_use; // in this thread, since it may call exit() next
@@ -72,6 +71,7 @@ node_impl::node_impl(caf::actor_config& cfg, cluster_options options, bool stops
   node_->max_message_bytes = options.limits.max_message_bytes;
   node_->max_write_queue = options.limits.max_write_queue;
   node_->has_seeds = !options.seeds.empty();
+  node_->link_timeout = options.timeouts.silence;
   node_->frozen_before = actors::frozen_time_of(system);
   actors::warn_of_unread_options(system.config(), options);
   auto config = make_endpoint_config(system, std::move(options));

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "actors/state/tracker_state.hpp"
+#include "cluster/caf/write_queue.hpp"
 #include "cluster/runtime/own_threads.hpp"
 
 #include <cstddef>
@@ -22,7 +23,8 @@
 
 namespace rollcall::actors {
 
-class reader : public cluster::on_own_threads<caf::event_based_actor> {
+class reader : public cluster::on_own_threads<caf::event_based_actor>,
+               public cluster::paced_sender {
 public:
   /// Each query can cost a copy of a topic, so a client that never waits must be told to.
   static constexpr std::size_t max_open_queries = 65'536;

@@ -11,6 +11,7 @@
 #include "actors/tracker/reader.hpp"
 #include "actors/tracker/router.hpp"
 #include "actors/tracker/supervisor.hpp"
+#include "base/down_period.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/system_end.hpp"
 #include "rollcall/spawn.hpp"
@@ -87,6 +88,9 @@ expected<std::shared_ptr<tracker_state>> make_state(caf::actor_system& system,
   if (auto wrong = check_journal_file(options.journal_file)) return wrong;
   auto result = std::make_shared<tracker_state>(system, spec, node, how);
   warn_of_unread_options(system.config(), options, result->node_name());
+  if (auto text = describe_capped_grace(options); !text.empty())
+    notify({notice_level::warning, "warning", errc::bad_option, result->node_name(), options.name,
+            std::move(text)});
   if (!host) {
     if (registry::add(result) != errc::none) return name_is_taken(system, options.name);
     return result;

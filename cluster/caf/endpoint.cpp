@@ -205,6 +205,7 @@ peer_list endpoint::list_peers(bool known_only) const {
 cluster_stats endpoint::stats() const {
   auto result = mesh_ == nullptr ? stats_ : mesh_->stats(stats_);
   result.dropped_unknown += setup_.guard->dropped;
+  result.messages_refused = setup_.guard->refused;
   result.peers_behind = shards_.peers_behind().size();
   const auto passed = setup_.network->relay_counts();
   result.passages = passed.open;
