@@ -93,6 +93,8 @@ void shard::handle(const get_by_key_msg& call, const reply_to<presences_reply>& 
 void shard::heartbeat() {
   memory_->recorder.set_wall_clock(wall_now_us(), steady_now());
   memory_->driver.heartbeat();
+  memory_->leases.notice_freezes(lease_time());
+  schedule_work();
   parts_->readiness.retry();
   subscribers_.forget_copies();
   if (table().has_garbage()) timers_.post(task::free_memory);

@@ -5,6 +5,7 @@
 #include "actors/shard/change_recorder.hpp"
 #include "actors/shard/lease_table.hpp"
 #include "actors/shard/peer_input.hpp"
+#include "actors/state/node_state.hpp"
 #include "actors/state/tracker_state.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
 #include "base/instant.hpp"
@@ -23,7 +24,9 @@ struct shard_memory {
                [&home](std::uint32_t other) -> cluster::shard_progress& {
                  return home.shards().progress(other);
                }),
-        recorder(home.options().limits, home.journal()) {}
+        recorder(home.options().limits, home.journal()),
+        leases((home.node() ? home.node()->link_timeout : link_timeouts{}.silence)
+               + home.options().link_grace.value_or(home.options().effective_down_period())) {}
 
   const std::shared_ptr<peer_input> input;
   /// Keeps its state machine, unless the shard has died within a step. Then the own presences are

@@ -3,6 +3,7 @@
 #include "actors/messages/clock.hpp"
 #include "actors/shard/rejected_frames.hpp"
 #include "actors/shard/shard.hpp"
+#include "base/down_period.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -169,7 +170,7 @@ void shard::on(const timer_fired& fired) {
   case timer::flush:
     return memory_->driver.on({cluster::wake_up::kind::flush, fired.deadline});
   case timer::leases:
-    if (const auto expired = memory_->leases.take_due(running_now(), options().limits.batch);
+    if (const auto expired = memory_->leases.take_due(lease_time(), options().limits.batch);
         !expired.empty())
       run(cluster::op_actors_gone{expired});
     return schedule_work(); // The timer is due at once if more leases have expired.
@@ -301,13 +302,12 @@ void shard::attach_to_endpoint() {
   timers_.post(task::receive); // What has arrived during a restart precedes the requests.
   if (!endpoint_) return;
   const auto& o = options();
-  compat::anon_send(
-      endpoint_,
-      cluster::attach_shard{{o.name, static_cast<std::uint32_t>(o.pool_size), o.broadcast_period,
-                             o.effective_down_period(), o.permdown_period},
-                            number_,
-                            caf::actor_cast<caf::actor>(inner_shard{this}),
-                            true});
+  compat::anon_send(endpoint_, cluster::attach_shard{
+                                   {o.name, static_cast<std::uint32_t>(o.pool_size),
+                                    o.broadcast_period, shortest_down_period(o), o.permdown_period},
+                                   number_,
+                                   caf::actor_cast<caf::actor>(inner_shard{this}),
+                                   true});
 }
 
 // -- steps of the state machine -----------------------------------------------------
