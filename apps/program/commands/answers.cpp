@@ -73,6 +73,7 @@ void append_members(json_writer& out, const cluster_stats& s) {
   out.member("bytes_in", s.bytes_in)
       .member("bytes_out", s.bytes_out)
       .member("dropped", s.dropped())
+      .member("messages_refused", s.messages_refused)
       .member("lost", s.links_lost)
       .member("behind", s.peers_behind)
       .member("via", s.links_via)
