@@ -72,8 +72,12 @@ store::merged merger::merge(remote_slice& s, const delta& d, std::size_t most, c
   }
   // A delta that was cut earlier could replace a pending presence by an older one.
   if (limit_ != limit::none && !s.pending.empty() && as_of >= s.as_of) {
-    release(s, s.pending.all(), out);
-    return merge(s, d, most, done, out, timing);
+    made_room_ = s.pending.all();
+    std::ranges::sort(made_room_);
+    release(s, made_room_, out);
+    result = merge(s, d, most, done, out, timing);
+    made_room_ = {};
+    return result;
   }
   // Also after a piece: its leaves are as recent as those at the end of the delta.
   if (result.applied) s.as_of = std::max(s.as_of, as_of);
@@ -289,7 +293,10 @@ void merger::apply(remote_slice& s, changes& out) {
       twins_.emplace_back(b, true);
       continue;
     }
-    const bool is_restored = former != 0 && table_.visible(former);
+    // `former_self` cannot tell an update if its predecessor has left to make room for it.
+    const bool is_restored =
+        former != 0 && table_.visible(former)
+        && !(updates_known(s, *b) && std::ranges::binary_search(made_room_, b->prev_ref->clock));
     if (s.shown && (is_restored || (showing_.may_take_over(s, *b) && !updates_known(s, *b))))
       showing_.take_over(s, *b, out);
     const auto h = table_.insert_later(s.no, *b, s.shown);

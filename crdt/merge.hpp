@@ -98,6 +98,7 @@ private:
   const limits& limits_;
   // Effects of the current delta; kept between calls to reuse their memory.
   std::size_t ended_ = 0;          ///< The size of `gone_` before any leave was set aside.
+  std::vector<dot> made_room_;     ///< The pending leaves that this delta has released, ascending.
   presences gone_;                 ///< ascending
   std::vector<leave_reason> why_;  ///< for the first ones of `gone_`; the rest is untracked
   std::vector<const birth*> born_; ///< ascending

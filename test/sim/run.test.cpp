@@ -30,6 +30,10 @@ TEST_CASE("clusters with all faults keep all invariants, and agree after the fau
   all_pass(1, rollcall::sample_of(300), with("all"));
 }
 
+TEST_CASE("an update takes nothing over from an incarnation that is being dropped") {
+  all_pass(18'359'892'632'330, 1, with("all"));
+}
+
 TEST_CASE("clusters without faults agree at all times") { all_pass(1, 40, with("none")); }
 
 TEST_CASE("clusters with a single kind of fault pass, for each kind", "[large]") {
