@@ -77,7 +77,9 @@ struct tracker_options {
   std::size_t pool_size = 1;    ///< 1 to 4096
   millis broadcast_period{1500};
   std::size_t max_silent_periods = 10;
-  std::optional<millis> down_period{}; ///< default: broadcast_period * max_silent_periods * 2
+  /// The default is broadcast_period * max_silent_periods * 2, or more to cover a `link_grace` that
+  /// you have changed.
+  std::optional<millis> down_period{};
   millis permdown_period{1'200'000};
   /// How long a shard collects changes while a peer is behind. A value above the default applies at
   /// any load, except to the first change after a quiet time. `dispatch` and `sync` end that wait.
