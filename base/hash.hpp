@@ -16,6 +16,13 @@ std::uint64_t hash_number(std::uint64_t) noexcept;
 /// XXH3-64 with the given seed: the same in every process, so it may be sent.
 std::uint64_t stable_hash(std::string_view, std::uint64_t seed) noexcept;
 
+/// The finalizer of SplitMix64: the same in every process and release.
+constexpr std::uint64_t mix_bits(std::uint64_t x) noexcept {
+  x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9;
+  x = (x ^ (x >> 27)) * 0x94D049BB133111EB;
+  return x ^ (x >> 31);
+}
+
 // Erlang's portable hash of a binary, with equal values. It decides which shard of a tracker
 // owns a topic, as in Phoenix.Tracker.
 //

@@ -2,6 +2,8 @@
 // (Steele, Lea, Flood, "Fast splittable pseudorandom number generators", 2014).
 #pragma once
 
+#include "base/hash.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -20,12 +22,7 @@ public:
     next();
   }
 
-  std::uint64_t next() noexcept {
-    auto z = state_ += 0x9E3779B97F4A7C15ull;
-    z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9ull;
-    z = (z ^ (z >> 27)) * 0x94D049BB133111EBull;
-    return z ^ (z >> 31);
-  }
+  std::uint64_t next() noexcept { return mix_bits(state_ += 0x9E3779B97F4A7C15ull); }
   /// Returns a number in [0, n); 0 for n = 0.
   std::uint64_t below(std::uint64_t n) noexcept { return n == 0 ? 0 : next() % n; }
   int index(std::size_t n) noexcept { return static_cast<int>(below(n)); }

@@ -10,6 +10,8 @@
 // at once. The same seed gives the same waits.
 #pragma once
 
+#include "base/hash.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -22,12 +24,7 @@ class random_stream {
 public:
   explicit random_stream(std::uint64_t seed) noexcept : state_(seed) {}
 
-  std::uint64_t next() noexcept {
-    std::uint64_t z = (state_ += 0x9E3779B97F4A7C15ull);
-    z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9ull;
-    z = (z ^ (z >> 27)) * 0x94D049BB133111EBull;
-    return z ^ (z >> 31);
-  }
+  std::uint64_t next() noexcept { return mix_bits(state_ += 0x9E3779B97F4A7C15ull); }
 
   /// Returns a number from 0 to n, inclusive.
   std::uint64_t up_to(std::uint64_t n) noexcept { return n + 1 == 0 ? next() : next() % (n + 1); }
