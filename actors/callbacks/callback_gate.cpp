@@ -107,6 +107,10 @@ void callback_gate::destroy_captures(std::unique_lock<std::mutex>& lock) {
   holder_ = nullptr;
   finished_ = true;
   gate_lock::get().released.notify_all();
+  auto token = std::move(token_);
+  lock.unlock();
+  token = nullptr;
+  lock.lock();
 }
 
 bool callback_gate::is_open() const {
@@ -114,10 +118,12 @@ bool callback_gate::is_open() const {
   return !closed_;
 }
 
-bool callback_gate::at_rest() const {
+void callback_gate::keep_until_finished(std::shared_ptr<void> token) {
   const std::lock_guard guard{gate_lock::get().mutex};
-  return holder_ == nullptr && closed_ == finished_;
+  if (!finished_) token_.swap(token);
 }
+
+bool callback_gate::this_thread_is_in_call() { return this_thread().calling != nullptr; }
 
 // The chain ends, because the thread that would close a cycle finds it here and does not wait.
 bool callback_gate::is_held_up_by(const thread_state& thread) const {

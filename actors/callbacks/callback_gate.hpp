@@ -50,10 +50,11 @@ public:
   /// false when the time is up. With a time in the past, it runs no code of the application.
   bool wait_idle(time_point until = time_point::max());
   bool is_open() const;
-  /// Returns true if `wait_idle` would have nothing to wait for, in any thread.
-  bool at_rest() const;
+  /// Keeps the token until the gate is closed, no call runs, and the captures are destroyed.
+  void keep_until_finished(std::shared_ptr<void> token);
   /// Returns true if the running call is in this thread, or waits for a call that is.
   bool waits_for_this_thread() const;
+  static bool this_thread_is_in_call();
 
 protected:
   /// Called once, in the thread that closed the gate. If `captures_left`, no thread is going to
@@ -74,6 +75,7 @@ private:
   std::shared_ptr<void> captures_;
   std::function<void()> on_close_;
   const thread_state* holder_ = nullptr; // runs a call, or destroys the captures
+  std::shared_ptr<void> token_;
   bool closed_ = false;
   bool finished_ = false; // the captures are destroyed
 };

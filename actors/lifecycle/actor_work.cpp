@@ -11,6 +11,9 @@
 
 namespace rollcall::actors {
 
+/// A callback may itself be waiting for the actor's exit, so the wait for it must end.
+constexpr std::chrono::seconds callback_timeout{5};
+
 caf::error check_can_start(caf::actor_system& system) {
   if (auto missing = check_types_are_registered()) return missing;
   if (cluster::simulator::current() != cluster::simulator::of(system))
@@ -34,7 +37,7 @@ void actor_work::launch() {
   if (compat::is_deterministic(system))
     return compat::at_fixture_teardown(system, [this, address] {
       if (const auto alive = caf::actor_cast<caf::strong_actor_ptr>(address)) {
-        life_.step(lifecycle::event::stop_requested, {});
+        life_.step(lifecycle::event::stop_requested);
         exited();
       }
     });
@@ -44,33 +47,26 @@ void actor_work::launch() {
   if (!spawned_) check_if_forgotten(0);
 }
 
-void actor_work::stop(const stop_order& order, reply_to<void> reply) {
+void actor_work::stop(const stop_order& order) {
   if (!is_stopping()) order_.how = order.how;
   if (!order_.reason) order_.reason = order.reason;
-  if (reply && life_.current() > lifecycle::phase::releasing)
-    reply({});
-  else if (reply)
-    stop_replies_.push_back(std::move(reply));
   step(lifecycle::event::stop_requested);
 }
 
 void actor_work::step(lifecycle::event event) {
-  switch (life_.step(event, cluster::steady_time())) {
+  switch (life_.step(event)) {
   case lifecycle::action::none:
     return;
   case lifecycle::action::stop_children:
     return stop_children();
   case lifecycle::action::release:
     return release();
-  case lifecycle::action::check_callbacks:
-    for (const auto& reply : std::exchange(stop_replies_, {})) reply({});
-    return check_callbacks();
-  case lifecycle::action::check_callbacks_later:
-    return check_callbacks_later();
+  case lifecycle::action::await_callbacks:
+    return await_callbacks();
   case lifecycle::action::exit_without_callbacks:
     notify({notice_level::warning, "slow_end", errc::timed_out, node_name_, tracker_name_,
             "the actor exits although a callback has not returned for "
-                + std::to_string(lifecycle::callback_timeout.count())
+                + std::to_string(callback_timeout.count())
                 + " s: do not block in a callback during a shutdown",
             true});
     [[fallthrough]];
@@ -82,21 +78,25 @@ void actor_work::step(lifecycle::event event) {
   }
 }
 
-/// The actor keeps handling messages, since a callback may wait for it.
-void actor_work::check_callbacks_later() {
-  run_after(std::chrono::milliseconds{2}, [this] { check_callbacks(); });
+std::shared_ptr<void> actor_work::token_for(lifecycle::event event) {
+  return {this, [event, actor = actor_.address()](actor_work* self) {
+            post(caf::actor_cast<caf::actor>(actor), [self, event] { self->step(event); });
+          }};
 }
 
-void actor_work::check_callbacks() {
-  cluster::own_threads::may_block(); // Closing a subscription may destroy the user's captures.
-  // A test fixture has no threads for callbacks, and its time stands still.
-  const bool idle = callbacks_are_idle() || compat::is_deterministic(actor_.home_system());
-  step(idle ? lifecycle::event::callbacks_idle : lifecycle::event::callbacks_busy);
+/// The actor keeps handling messages meanwhile, since a callback may wait for it.
+void actor_work::await_callbacks() {
+  // A test fixture has no threads for callbacks, and would see the token's message.
+  if (compat::is_deterministic(actor_.home_system()))
+    return step(lifecycle::event::callbacks_returned);
+  const auto token = token_for(lifecycle::event::callbacks_returned);
+  share_with_callbacks(token);
+  if (token.use_count() > 1)
+    run_after(callback_timeout, [this] { step(lifecycle::event::callbacks_overdue); });
 }
 
 void actor_work::exited() {
   abandon();
-  stop_replies_.clear();
   system_end_ = nullptr;
 }
 

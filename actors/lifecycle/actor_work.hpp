@@ -11,7 +11,6 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
 namespace rollcall::actors {
 
@@ -49,9 +48,8 @@ public:
   /// The behavior must have a handler for `call_msg`.
   virtual caf::behavior make_behavior() = 0;
   virtual void start() = 0;
-  /// The first order says how it stops, and the first reason counts. The reply comes when
-  /// everything but the callbacks is released.
-  void stop(const stop_order&, reply_to<void> = nullptr);
+  /// Each way to stop leads here. The first order says how, and the first reason counts.
+  void stop(const stop_order&);
   /// Call it when the actor exits.
   void exited();
   /// Logs a stop that another process has asked for.
@@ -62,6 +60,8 @@ public:
 protected:
   bool is_stopping() const noexcept { return life_.current() >= lifecycle::phase::stopping; }
   void step(lifecycle::event);
+  /// The event happens when the last copy of the result is destroyed, which any thread may do.
+  std::shared_ptr<void> token_for(lifecycle::event);
   /// Requires `is_stopping`.
   const stop_order& order() const noexcept { return order_; }
 
@@ -71,14 +71,14 @@ private:
   virtual void stop_children() = 0;
   /// Must lead to the event `released`.
   virtual void release() = 0;
-  virtual bool callbacks_are_idle() = 0;
+  /// Gives a copy of the token to each callback that has not finished.
+  virtual void share_with_callbacks(const std::shared_ptr<void>& token) = 0;
   /// Drops what is left. Only an exception or a test fixture ends the actor before `release`.
   virtual void abandon() = 0;
   /// Returns true while a `tracker` or `cluster_node` of the program refers to it.
   virtual bool has_value() const = 0;
 
-  void check_callbacks();
-  void check_callbacks_later();
+  void await_callbacks();
   void check_if_forgotten(int times_in_a_row);
 
   caf::scheduled_actor& actor_;
@@ -87,7 +87,6 @@ private:
   const bool spawned_;
   lifecycle life_;
   stop_order order_;
-  std::vector<reply_to<void>> stop_replies_;
   std::shared_ptr<void> system_end_;
 };
 

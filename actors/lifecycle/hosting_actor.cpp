@@ -68,7 +68,8 @@ void hosting_actor<Handle>::launch(compat::executor* caller, bool /*lazy*/, bool
 template <class Handle>
 compat::enqueued hosting_actor<Handle>::put_in_mailbox(caf::mailbox_element_ptr element,
                                                        compat::executor* caller) {
-  if (cluster::rejects_blocking_sender(*element)) return compat::enqueued(false);
+  if (cluster::rejects_blocking_sender(*element) || cluster::library_turn::bounces(*this, *element))
+    return compat::enqueued(false);
   // CAF would end the actor at once on `kill`, and its monitors would fire while its shards run.
   if (auto& content = element->content(); host_->work && content.match_elements<caf::exit_msg>()) {
     const auto exit = content.get_as<caf::exit_msg>(0);

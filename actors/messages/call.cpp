@@ -13,6 +13,7 @@ bool call_progress::begins() {
 void call_progress::ends() {
   const std::lock_guard guard{mutex_};
   running_ = false;
+  if (given_up_) ready_.notify_one();
 }
 
 bool call_progress::has_result() {
@@ -20,30 +21,18 @@ bool call_progress::has_result() {
   return is_set_;
 }
 
-errc call_progress::wait(std::chrono::steady_clock::time_point deadline,
-                         const std::function<errc()>& ended) {
-  using namespace std::chrono_literals;
+bool call_progress::wait(std::chrono::steady_clock::time_point deadline) {
   cluster::own_threads::may_block(); // An `inspect` or a destructor may wait in one of our threads.
+  const auto is_set = [this] { return is_set_; };
   if (auto* const simulation = cluster::simulator::current()) {
-    auto why = errc::none;
-    const auto is_over = [&] {
-      if (!is_set_ && ended) why = ended();
-      return is_set_ || why != errc::none;
-    };
-    given_up_ = !simulation->wait_until(is_over, deadline);
-    return given_up_ ? errc::timed_out : why;
+    given_up_ = !simulation->wait_until(is_set, deadline);
+    return !given_up_;
   }
   std::unique_lock lock{mutex_};
-  for (;;) {
-    const auto now = std::chrono::steady_clock::now();
-    const auto last = running_ ? deadline + 1s : deadline;
-    if (ready_.wait_until(lock, std::min(last, now + 20ms), [this] { return is_set_; }))
-      return errc::none;
-    if (const auto why = ended ? ended() : errc::none; why != errc::none) return why;
-    if (now < last) continue;
-    given_up_ = true;
-    return errc::timed_out;
-  }
+  if (ready_.wait_until(lock, deadline, is_set)) return true;
+  given_up_ = true;
+  ready_.wait_for(lock, std::chrono::seconds{1}, [this] { return is_set_ || !running_; });
+  return is_set_;
 }
 
 void post(const caf::actor& receiver, std::function<void()> run, work_kind kind) {
@@ -51,9 +40,9 @@ void post(const caf::actor& receiver, std::function<void()> run, work_kind kind)
   compat::anon_send(receiver, call_msg{std::move(run), kind});
 }
 
-expected<void> wait_for_start(start_gate& start, std::chrono::steady_clock::time_point deadline) {
+expected<void> wait_for_gate(start_gate& gate, std::chrono::steady_clock::time_point deadline) {
   const auto result = std::make_shared<call_result<void>>();
-  start.wait([result](const caf::error& failure) {
+  gate.wait([result](const caf::error& failure) {
     result->set(failure ? expected<void>{failure} : expected<void>{});
   });
   return result->wait_until(deadline);

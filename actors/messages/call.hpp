@@ -72,8 +72,8 @@ private:
   template <class T>
   friend class call_result;
 
-  /// Returns none once the result is set.
-  errc wait(std::chrono::steady_clock::time_point deadline, const std::function<errc()>& ended);
+  /// Returns true once the result is set.
+  bool wait(std::chrono::steady_clock::time_point deadline);
 
   std::mutex mutex_;
   std::condition_variable ready_;
@@ -109,16 +109,12 @@ public:
   }
   [[gnu::noinline]] void fail(const caf::error& why) { set(why); }
 
-  /// `ended` returns none while a result can still come; it is polled. Polling is necessary
-  /// because CAF may destroy messages of an ended actor only with its last handle.
-  ///
   /// A call that runs at the deadline gets some more time: otherwise the caller would hear
   /// `timed_out` of something that is done a moment later.
   ///
   /// Requires a result without `done`.
-  expected<T> wait_until(std::chrono::steady_clock::time_point deadline,
-                         const std::function<errc()>& ended = nullptr) {
-    if (const auto why = wait(deadline, ended); why != errc::none) return make_error(why);
+  expected<T> wait_until(std::chrono::steady_clock::time_point deadline) {
+    if (!wait(deadline)) return make_error(errc::timed_out);
     return std::move(*value_);
   }
 
@@ -170,21 +166,6 @@ void run_in(const Handle& to, F f, work_kind kind = work_kind::query) {
       receiver, [self, f = std::move(f)] { f(*self); }, kind);
 }
 
-/// Calls `f(Actor&, const ticket<T>&)` inside that actor, unless the caller has given up waiting for
-/// `result`. The result is `broken` if the actor exits without setting one.
-template <class Actor, class Handle, class T, class F>
-void call(const Handle& to, const std::shared_ptr<call_result<T>>& result, errc broken, F f,
-          work_kind kind = work_kind::query) {
-  run_in<Actor>(
-      to,
-      [result, f = std::move(f), reply = ticket<T>{result, broken}](Actor& self) {
-        if (!result->begins()) return;
-        f(self, reply);
-        result->ends();
-      },
-      kind);
-}
-
 /// Returns a pointer to `object` with a count of its own, which `users` observes. It shows whether
 /// the program still holds the object, while rollcall's actors hold it by other pointers.
 template <class T>
@@ -196,7 +177,7 @@ std::shared_ptr<T> share_with_users(std::shared_ptr<T> object, std::weak_ptr<T>&
   return result;
 }
 
-expected<void> wait_for_start(start_gate&, std::chrono::steady_clock::time_point deadline);
+expected<void> wait_for_gate(start_gate&, std::chrono::steady_clock::time_point deadline);
 
 // -- the sender of a message -----------------------------------------------------------
 

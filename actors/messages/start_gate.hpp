@@ -1,4 +1,5 @@
 // Holds back the work for a tracker, a shard or a node until its start has succeeded or failed.
+// Those who wait for the end of a stop use one, too.
 //
 // Thread-safety: any thread.
 #pragma once

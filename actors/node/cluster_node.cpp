@@ -44,7 +44,12 @@ expected<Reply> ask_keeper(const std::shared_ptr<actors::node_state>& x, const F
     if (const auto why = x->refusal(); why.code == errc::endpoint_failed)
       return make_error(why.code, why.message);
     const auto result = std::make_shared<actors::call_result<Reply>>();
-    actors::call<actors::node_keeper>(keeper, result, errc::shutting_down, f);
+    actors::run_in<actors::node_keeper>(
+        keeper, [f, done = actors::ticket<Reply>{result, errc::shutting_down}](auto& self) {
+          if (!done.result().begins()) return;
+          f(self, done);
+          done.result().ends();
+        });
     auto reply = result->wait_until(until);
     if (reply || code_of(reply.error()) != errc::shutting_down) return reply;
   }
@@ -142,25 +147,16 @@ expected<void> cluster_node::stop() const {
   if (!state_) return no_node();
   if (actors::handler_scope::inside(state_->system)) return make_error(errc::would_deadlock);
   const auto until = actors::deadline_after(patience);
-  const auto ended = [this] {
-    const std::lock_guard guard{state_->mutex};
-    return state_->ended ? errc::shutting_down : errc::none;
-  };
   const bool stops_own_shard = std::ranges::any_of(state_->all_trackers(), [](const auto& home) {
     return home->spawned() && actors::own_shard(*home);
   });
-  const auto result = std::make_shared<actors::call_result<void>>();
-  // Unlike other calls, this one takes place even if the caller has given up.
-  actors::run_in<actors::node_keeper>(
-      state_->actor(), [reply = actors::ticket<void>{result, errc::shutting_down}](
-                              actors::node_keeper& keeper) { 
-        keeper.stop({actors::stop_order::kind::node_only}, reply);
-      });
+  actors::run_in<actors::node_keeper>(state_->actor(), [](actors::node_keeper& keeper) {
+    keeper.stop({actors::stop_order::kind::node_only});
+  });
   if (stops_own_shard) return actors::runs_later();
-  (void)result->wait_until(until, ended);
-  if (ended() == errc::none)
+  if (!actors::wait_for_gate(state_->closed, until))
     return make_error(errc::timed_out, "the node has not stopped yet: call stop again");
-  if (!state_->end_observers(until))
+  if (!state_->callbacks.close(until))
     return make_error(errc::timed_out, "a callback has not returned yet: call stop again");
   return {};
 }

@@ -117,8 +117,7 @@ expected<cluster_node> find_node(const node_actor& handle) {
   if (!node) return node.error();
   if (!(*node)->start.is_open() && actors::handler_scope::inside((*node)->system))
     return make_error(errc::would_deadlock);
-  const auto started =
-      actors::wait_for_start((*node)->start, actors::deadline_after(millis::max()));
+  const auto started = actors::wait_for_gate((*node)->start, actors::deadline_after(millis::max()));
   if (!started) return started.error();
   return actors::access::make_node((*node)->make_value());
 }

@@ -60,40 +60,39 @@ node_keeper::node_keeper(node_impl& self, std::shared_ptr<node_state> node,
         handle_endpoint_exit(actor, reason);
       }) {}
 
-cluster::held_actor node_keeper::hold_sender() const {
-  cluster::library_turn::hold_sender(self_.current_sender());
-  return self_.current_sender();
+template <class Reply>
+reply_to<Reply> node_keeper::responder() {
+  cluster::held_actor sender{self_.current_sender()}; // A promise of CAF 0.17 takes it away.
+  cluster::library_turn::hold_sender(sender);
+  return deliver_to<Reply>(
+      compat::make_promise<Reply>(&self_), [] { return errc::shutting_down; }, std::move(sender));
 }
 
 caf::behavior node_keeper::make_behavior() {
   compat::set_down_handler(&self_, on_down_);
   // CAF's own handler would print the message, and so call the application's `inspect`.
   compat::set_default_handler(&self_, [this](caf::message content) {
-    const auto sender = hold_sender();
+    cluster::library_turn::hold_sender(self_.current_sender());
     const auto element = compat::take_over(*self_.current_mailbox_element(), std::move(content));
     notify({notice_level::warning, "unexpected_message", errc::none, node_->name, "",
             "the node has ignored a message that is not in its interface: check its receiver"});
     compat::reject(*element, caf::make_error(caf::sec::unexpected_message));
   });
-  const auto stopped = [] { return errc::shutting_down; };
   return {
       [this](const cluster::endpoint_event& message) { forward_event(message.event); },
       [](const call_msg& call) { call.run(); },
-      [this, stopped](const stop_msg&) -> caf::result<void> {
-        const auto sender = hold_sender();
-        auto promise = compat::make_promise<void>(&self_);
-        stop({}, deliver_to<void>(promise, stopped, sender));
-        return promise;
+      [this](const stop_msg&) -> caf::result<void> {
+        node_->closed.wait([reply = responder<void>()](const caf::error& /*none*/) { reply({}); });
+        stop({});
+        return caf::delegated<void>{};
       },
       [this](const observe_msg& request) {
-        const auto sender = hold_sender();
-        return result_of(add_observer(request.who ? request.who : sender.get()));
+        cluster::library_turn::hold_sender(self_.current_sender());
+        return result_of(add_observer(request.who ? request.who : self_.current_sender()));
       },
-      [this, stopped](const find_reader_msg& query) -> caf::result<reader_reply> {
-        const auto sender = hold_sender();
-        auto promise = compat::make_promise<reader_reply>(&self_);
-        find_reader(query, deliver_to<reader_reply>(promise, stopped, sender));
-        return promise;
+      [this](const find_reader_msg& query) -> caf::result<reader_reply> {
+        find_reader(query, responder<reader_reply>());
+        return caf::delegated<reader_reply>{};
       },
   };
 }
@@ -112,7 +111,6 @@ void node_keeper::start() {
     node_->start.finish(reason);
     return stop({stop_order::kind::start_failed, reason});
   }
-  step(lifecycle::event::started);
   node_->start.finish({});
   watch();
 }
@@ -249,7 +247,7 @@ void node_keeper::handle_queue_length(const caf::node_id& peer, std::size_t byte
 void node_keeper::handle_endpoint_exit(const caf::actor_addr& actor, const caf::error& reason) {
   if (actor != endpoint_) return;
   endpoint_ = nullptr;
-  if (closes_endpoint_) return finish();
+  if (closes_endpoint_) return release();
   publish_endpoint(nullptr);
   std::vector<cluster_event> lost_links;
   {
@@ -313,14 +311,8 @@ void node_keeper::stop_children() {
     const std::lock_guard guard{node_->mutex};
     node_->stopping = why;
   }
-  const std::shared_ptr<node_keeper> all_down{this,
-                                              [actor = self_.address()](node_keeper* /*unused*/) {
-                                                run_in<node_keeper>(actor, [](node_keeper& self) {
-                                                  self.step(lifecycle::event::children_exited);
-                                                });
-                                              }};
   stop_trackers({how, how == kind::system_end ? caf::error{} : make_error(why.code, why.message)},
-                how == kind::node_only, all_down);
+                how == kind::node_only, token_for(lifecycle::event::children_exited));
 }
 
 void node_keeper::stop_trackers(const stop_order& how, bool spawned_only,
@@ -335,13 +327,9 @@ void node_keeper::stop_trackers(const stop_order& how, bool spawned_only,
 
 void node_keeper::release() {
   closes_endpoint_ = true;
-  const auto endpoint = caf::actor_cast<caf::actor>(endpoint_);
-  if (!endpoint) return finish();
-  // Its exit is reported after all its events, and after it has closed the port.
-  compat::anon_send(endpoint, cluster::stop_endpoint{});
-}
-
-void node_keeper::finish() {
+  // Its exit leads here again, after all its events, and after it has closed the port.
+  if (const auto endpoint = caf::actor_cast<caf::actor>(endpoint_))
+    return compat::anon_send(endpoint, cluster::stop_endpoint{});
   node_->end();
   step(lifecycle::event::released);
 }
@@ -353,7 +341,7 @@ void node_keeper::abandon() {
     compat::anon_send(caf::actor_cast<caf::actor>(endpoint_), cluster::stop_endpoint{});
   }
   node_->end();
-  node_->end_observers({});
+  node_->callbacks.close();
   node_->start.finish(make_error(errc::shutting_down));
   config_.network = nullptr;
   observers_.clear();

@@ -56,11 +56,15 @@ private:
   void publish_handle() override;
   void stop_children() override;
   void release() override;
-  bool callbacks_are_idle() override { return node_->observers_are_done(); }
+  void share_with_callbacks(const std::shared_ptr<void>& token) override {
+    node_->callbacks.keep_until_finished(token);
+  }
   void abandon() override;
   bool has_value() const override { return node_->has_value(); }
 
-  cluster::held_actor hold_sender() const;
+  /// Returns a function that responds to the current message, now or later.
+  template <class Reply>
+  reply_to<Reply> responder();
   void watch();
   void measure_link(const caf::node_id& peer);
   void handle_queue_length(const caf::node_id& peer, std::size_t bytes);
@@ -74,7 +78,6 @@ private:
   void handle_endpoint_exit(const caf::actor_addr&, const caf::error& reason);
   void restart_endpoint(std::chrono::steady_clock::time_point give_up_at);
   void give_up(const std::string& reason);
-  void finish();
 
   node_impl& self_;
   std::shared_ptr<node_state> node_;

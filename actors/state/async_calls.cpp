@@ -38,8 +38,18 @@ void async_calls::complete(std::function<void()> deliver) {
     notify({notice_level::error, "callback_failed", errc::none, node_, tracker_,
             "the callback of an asynchronous call threw an exception: " + *thrown});
   deliver = nullptr; // the captures are gone before `stop` returns
+  std::unique_lock lock{mutex_};
+  if (--in_flight_ != 0) return;
+  all_completed_.notify_all();
+  const auto token = std::move(token_);
+  const auto idle = token ? std::move(queue_) : nullptr;
+  lock.unlock();
+}
+
+void async_calls::keep_until_completed(std::shared_ptr<void> token) {
+  std::shared_ptr<callback_queue> idle; // It is released without the lock, and its thread with it.
   const std::lock_guard guard{mutex_};
-  if (--in_flight_ == 0) all_completed_.notify_all();
+  in_flight_ != 0 ? token_.swap(token) : idle.swap(queue_);
 }
 
 void async_calls::watch_handler(std::weak_ptr<void> handler_call,
@@ -76,7 +86,6 @@ void async_calls::watch() {
 bool async_calls::wait_for_all(std::chrono::steady_clock::time_point until) {
   // A callback may begin to wait for this thread at any time, and nothing signals that.
   constexpr std::chrono::milliseconds deadlock_check_interval{10};
-  std::shared_ptr<callback_queue> idle; // released without the lock, and its thread with it
   std::unique_lock lock{mutex_};
   while (in_flight_ != 0) {
     if (queue_ && queue_->waits_for_this_thread()) return true;
@@ -91,7 +100,6 @@ bool async_calls::wait_for_all(std::chrono::steady_clock::time_point until) {
       all_completed_.wait_until(lock, next_check);
     }
   }
-  idle = std::exchange(queue_, nullptr);
   return true;
 }
 

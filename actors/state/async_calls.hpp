@@ -39,6 +39,8 @@ public:
   /// Waits until all calls have completed, and returns false if the time is up. Returns true early
   /// if this thread is in one of the callbacks, or one of them waits for this thread.
   bool wait_for_all(std::chrono::steady_clock::time_point until);
+  /// Keeps the token until all calls have completed.
+  void keep_until_completed(std::shared_ptr<void> token);
 
 private:
   struct watched_call {
@@ -56,6 +58,7 @@ private:
   std::condition_variable all_completed_;
   std::size_t in_flight_ = 0;
   std::shared_ptr<callback_queue> queue_; ///< made for the first callback
+  std::shared_ptr<void> token_;
   /// While it has entries, a thread of its own watches them: all other threads may be waiting for
   /// the handler.
   std::deque<watched_call> watched_;

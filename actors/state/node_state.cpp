@@ -35,8 +35,6 @@ namespace {
 constexpr std::size_t most_waiting_events = 65'536;
 constexpr std::size_t most_early_events = 256;
 
-bool is_idle(const std::shared_ptr<actors::callback_queue>& x) { return !x || x->at_rest(); }
-
 void push(const actors::node_state::observer& to, const cluster_event& x) {
   if (to.queue->waiting() < most_waiting_events)
     to.queue->push([call = to.call, x] { (*call)(x); });
@@ -51,7 +49,10 @@ void actors::node_state::tell(const cluster_event& x) {
   if (x.kind == cluster_event_kind::peer_down) up.erase(x.node);
   if (x.kind == cluster_event_kind::fatal && !fatal) fatal = {x.code, x.text};
   for (const auto& [id, to] : observers) push(to, x);
-  if (!observed && early.size() < most_early_events && !is_told_again(x)) early.push_back(x);
+  const bool is_told_again = x.kind == cluster_event_kind::peer_up // by `take_first_events`
+                             || x.kind == cluster_event_kind::peer_down
+                             || x.kind == cluster_event_kind::fatal;
+  if (!observed && early.size() < most_early_events && !is_told_again) early.push_back(x);
 }
 
 void actors::node_state::warn(std::string text) const {
@@ -66,18 +67,6 @@ std::vector<cluster_event> actors::node_state::take_first_events() {
   for (const auto& x : std::exchange(early, {})) result.push_back(x);
   if (fatal) result.push_back({cluster_event_kind::fatal, name, {}, fatal.code, fatal.message});
   return result;
-}
-
-/// Returns true if add_observer passes the event to every new observer, however late it comes.
-bool actors::node_state::is_told_again(const cluster_event& x) const {
-  switch (x.kind) {
-  case cluster_event_kind::peer_up:
-  case cluster_event_kind::peer_down:
-  case cluster_event_kind::fatal:
-    return true;
-  default:
-    return false;
-  }
 }
 
 std::shared_ptr<actors::callback_queue> actors::node_state::add_observer(std::uint64_t id,
@@ -101,37 +90,14 @@ std::shared_ptr<actors::callback_queue> actors::node_state::add_observer(std::ui
   }
   for (const auto& x : take_first_events()) push(to, x);
   observers.emplace(id, to);
+  callbacks.add(queue);
   return queue;
 }
 
 void actors::node_state::remove_observer(std::uint64_t id) {
-  observer last; // destroyed without the lock
+  decltype(observers)::node_type last; // destroyed without the lock
   const std::lock_guard guard{mutex};
-  const auto found = observers.find(id);
-  if (found == observers.end()) return;
-  last = found->second;
-  observers.erase(found);
-  std::erase_if(late, [](const auto& x) { return is_idle(x.lock()); });
-  if (!is_idle(last.queue)) late.push_back(last.queue);
-}
-
-bool actors::node_state::end_observers(std::chrono::steady_clock::time_point until) {
-  std::vector<std::shared_ptr<actors::callback_queue>> all;
-  {
-    const std::lock_guard guard{mutex};
-    for (const auto& [id, x] : observers) all.push_back(x.queue);
-    for (const auto& x : late)
-      if (auto queue = x.lock()) all.push_back(std::move(queue));
-  }
-  for (const auto& x : all) x->close();
-  return std::all_of(all.begin(), all.end(), [&](const auto& x) { return x->wait_idle(until); });
-}
-
-bool actors::node_state::observers_are_done() const {
-  std::vector<std::shared_ptr<actors::callback_queue>> all; // destroyed without the lock
-  const std::lock_guard guard{mutex};
-  for (const auto& x : late) all.push_back(x.lock());
-  return observers.empty() && std::all_of(all.begin(), all.end(), is_idle);
+  last = observers.extract(id);
 }
 
 // -- the state: trackers ------------------------------------------------------------
@@ -141,12 +107,6 @@ std::vector<std::shared_ptr<actors::tracker_state>> actors::node_state::all_trac
   const std::lock_guard guard{mutex};
   for (const auto& y : trackers)
     if (auto strong = y.lock()) result.push_back(std::move(strong));
-  return result;
-}
-
-std::vector<std::shared_ptr<actors::tracker_state>> actors::node_state::running_trackers() const {
-  auto result = all_trackers();
-  std::erase_if(result, [](const auto& x) { return x->stopping().closed() != errc::none; });
   return result;
 }
 
@@ -187,6 +147,7 @@ void actors::node_state::end(const problem& failure) {
     up.clear();
   }
   actors::nodes::remove(this);
+  closed.finish({});
 }
 
 namespace actors::nodes {

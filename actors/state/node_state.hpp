@@ -5,13 +5,12 @@
 #pragma once
 
 #include "actors/messages/call.hpp"
+#include "actors/callbacks/callback_set.hpp"
 #include "actors/callbacks/callbacks.hpp"
 #include "cluster/caf/messages.hpp"
 #include "cluster/caf/tls.hpp"
 #include "rollcall/cluster.hpp"
 
-#include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -33,6 +32,7 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   std::string name;
   std::string cluster_name;
   start_gate start;
+  start_gate closed; ///< Is finished by `end`.
   std::string listen; ///< set by the start, as is `advertise`
   std::string advertise;
   std::size_t max_message_bytes = link_limits{}.max_message_bytes;
@@ -62,7 +62,7 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
     const callback* call; // owned by the queue, valid inside its functions
   };
   std::map<std::uint64_t, observer> observers;
-  std::vector<std::weak_ptr<actors::callback_queue>> late; ///< cancelled while they ran
+  callback_set callbacks; ///< The queues of the observers. It needs no lock.
   std::map<std::string, cluster_event> up;                 ///< the peer_up of each link, by node
   bool observed = false;                                   ///< somebody has observed
   std::vector<cluster_event> early; ///< for the first observer: what came before it
@@ -73,22 +73,16 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   void warn(std::string text) const;
   /// Returns what a new observer gets first. Requires the mutex.
   std::vector<cluster_event> take_first_events();
-  bool is_told_again(const cluster_event&) const;
   /// The observer gets the present links first, and the first observer also what
   /// happened before it: a seed that refuses does so within a millisecond. Returns null if no
   /// thread can be started.
   std::shared_ptr<actors::callback_queue> add_observer(std::uint64_t id, callback);
   void remove_observer(std::uint64_t id);
   bool has_links() const;
-  /// No callback begins after this. Returns false if one still runs at that time.
-  bool end_observers(std::chrono::steady_clock::time_point until);
-  /// Returns true if, after `end`, all observers have had their last events and have returned.
-  bool observers_are_done() const;
 
   // -- trackers ------------------------------------------------------------------
   std::vector<std::weak_ptr<actors::tracker_state>> trackers;
   std::vector<std::shared_ptr<actors::tracker_state>> all_trackers() const;
-  std::vector<std::shared_ptr<actors::tracker_state>> running_trackers() const;
 
   /// The pointer in the cluster_node values of users.
   std::weak_ptr<node_state> value;

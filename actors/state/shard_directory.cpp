@@ -4,8 +4,8 @@
 
 namespace rollcall::actors {
 
-shard_directory::shard_directory(std::size_t size, const stop_state& stopping)
-    : stopping_(stopping), incarnations_(size), slots_(size) {
+shard_directory::shard_directory(std::size_t size, const std::atomic<errc>& ended)
+    : ended_(ended), incarnations_(size), slots_(size) {
   for (auto& one : slots_) one.start.finish({}); // The tracker's own gate holds requests at first.
 }
 
@@ -21,7 +21,7 @@ void shard_directory::publish(std::size_t shard, published_shard x) {
 void shard_directory::hold_requests(std::size_t shard, const caf::actor_addr& who) {
   const std::lock_guard guard{publishing_}; // A successor is published before or after all this.
   const auto is_current = [&](const published_shard* x) { return x && x->handle == who; };
-  if (stopping_.ended() == errc::none && read(shard, is_current)) slots_[shard].start.restart();
+  if (ended_.load() == errc::none && read(shard, is_current)) slots_[shard].start.restart();
 }
 
 expected<inner_shard> shard_directory::find_shard(std::size_t shard) const {
@@ -33,7 +33,7 @@ expected<inner_shard> shard_directory::find_shard(std::size_t shard) const {
 inner_shard shard_directory::handle(std::size_t shard, errc& why) const {
   return read(shard, [&](const published_shard* x) {
     if (x == nullptr || !x->handle) {
-      const auto all = stopping_.ended();
+      const auto all = ended_.load();
       why = all != errc::none ? all : x != nullptr ? x->why : errc::shutting_down;
       return inner_shard{};
     }

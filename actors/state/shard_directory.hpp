@@ -3,12 +3,12 @@
 
 #include "actors/messages/call.hpp"
 #include "actors/state/own_incarnations.hpp"
-#include "actors/state/stop_state.hpp"
 #include "actors/state/sync_groups.hpp"
 #include "cluster/gossip/dispatch_order.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "crdt/table/reader_gate.hpp"
 
+#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <mutex>
@@ -25,7 +25,7 @@ struct published_shard {
 
 class shard_directory {
 public:
-  shard_directory(std::size_t size, const stop_state& stopping);
+  shard_directory(std::size_t size, const std::atomic<errc>& ended);
 
   /// Calls `f(const published_shard*)`; null before the start of the shard.
   template <class F>
@@ -68,7 +68,7 @@ private:
 
   expected<inner_shard> find_shard(std::size_t shard) const;
 
-  const stop_state& stopping_;
+  const std::atomic<errc>& ended_; ///< See `tracker_state::ended`.
   sync_groups syncs_;
   own_incarnations incarnations_;
   crdt::reader_gate gate_;   // of all slots

@@ -90,12 +90,14 @@ void tracker_state::set_supervisor(shard_actor x, actor_work& work) {
             "use find_tracker"});
 }
 
-void tracker_state::stop(const stop_order& order, const reply_to<void>& reply, const caf::actor_addr& sender) const {
+void tracker_state::stop(const stop_order& order, const caf::actor_addr& sender) {
+  // The supervisor reports a failure, and its code is the error for the requests.
+  if (order.how != stop_order::kind::failure) end(errc::shutting_down);
   const auto to = supervisor();
   if (!to) return;
-  post(caf::actor_cast<caf::actor>(to), [work = work_, order, reply, sender] {
+  post(caf::actor_cast<caf::actor>(to), [work = work_, order, sender] {
     work->report_if_remote(sender);
-    work->stop(order, reply);
+    work->stop(order);
   });
 }
 
@@ -105,7 +107,8 @@ reader_actor tracker_state::reader() {
   if (reader_ && reader_->getf(caf::abstract_actor::is_shutting_down_flag
                                | caf::abstract_actor::is_terminated_flag))
     std::swap(failed, reader_);
-  if (!reader_ && !closing_ && setup_.spawn_reader) reader_ = setup_.spawn_reader(shared_from_this());
+  if (!reader_ && ended() == errc::none && setup_.spawn_reader)
+    reader_ = setup_.spawn_reader(shared_from_this());
   return reader_;
 }
 
@@ -117,7 +120,7 @@ expected<void> tracker_state::observe(const caf::strong_actor_ptr& who) {
 }
 
 void tracker_state::close(const caf::error& failure) {
-  stopping_.end(errc::shutting_down);
+  end(errc::shutting_down);
   for (std::size_t i = 0; i < size(); ++i) {
     shards_.publish(i, {});
     shards_.set_life(i, {});
@@ -126,22 +129,17 @@ void tracker_state::close(const caf::error& failure) {
   reader_actor reader;
   {
     const std::lock_guard guard{mutex_};
-    closing_ = true;
     std::swap(supervisor, supervisor_);
     std::swap(reader, reader_);
   }
   observers_.clear();
-  if (failure)
-    workers_->finish(); // Observers are told of the failure first.
-  else
-    workers_->close();
+  workers_->end(static_cast<bool>(failure)); // Observers are told of a failure first.
   // Those who monitor the reader, as flows do, can tell a failure from a stop.
   run_in<caf::scheduled_actor>(reader, [failure](caf::scheduled_actor& x) { x.quit(failure); });
-  if (journal_ && !stopping_.has_shards()) journal_->close();
+  if (journal_) journal_->close();
   if (supervisor)
     compat::unregister_name(system_, name(), caf::actor_cast<caf::strong_actor_ptr>(supervisor));
   registry::remove(this);
-  stopping_.close();
 }
 
 } // namespace rollcall::actors

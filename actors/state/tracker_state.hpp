@@ -11,7 +11,6 @@
 #include "actors/state/known_readiness.hpp"
 #include "actors/state/selection_warnings.hpp"
 #include "actors/state/shard_directory.hpp"
-#include "actors/state/stop_state.hpp"
 #include "actors/lifecycle/actor_work.hpp"
 #include "actors/subscriptions/callback_workers.hpp"
 #include "actors/subscriptions/observers.hpp"
@@ -79,13 +78,27 @@ public:
   async_calls& calls() const noexcept { return *calls_; }
   callback_workers& workers() noexcept { return *workers_; }
   subscription_ids& subscriptions() const noexcept { return *subscriptions_; }
+  /// Is finished when the shards have exited, and `close` has returned.
+  start_gate& closed() noexcept { return closed_; }
   /// Is finished after the monitors of the tracker's actor have fired.
   start_gate& down() noexcept { return down_; }
 
-  stop_state& stopping() noexcept { return stopping_; }
-  const stop_state& stopping() const noexcept { return stopping_; }
   /// Returns none while the tracker runs; else the error for new requests.
-  errc ended() const noexcept { return stopping_.ended(); }
+  errc ended() const noexcept { return ended_.load(std::memory_order_acquire); }
+  /// Returns false if the tracker was ended before.
+  bool end(errc why) noexcept {
+    auto running = errc::none;
+    return ended_.compare_exchange_strong(running, why, std::memory_order_acq_rel);
+  }
+  std::atomic<bool> has_failed{false}; ///< The requests in the shards' mailboxes fail, too.
+  /// A call whose shard has ended has no result, which is `timed_out`. If the whole tracker has
+  /// ended, the call did not take place: returns the reason of that end instead.
+  template <class T>
+  expected<T> explain(expected<T> x) const {
+    if (x || code_of(x.error()) != errc::timed_out || ended() == errc::none) return x;
+    return make_error(ended());
+  }
+
   shard_directory& shards() noexcept { return shards_; }
   const shard_directory& shards() const noexcept { return shards_; }
   known_readiness& readiness() noexcept { return readiness_; }
@@ -107,8 +120,8 @@ public:
   shard_actor supervisor() const;
   /// Also puts it into CAF's registry.
   void set_supervisor(shard_actor, actor_work&);
-  /// Passes the order to the supervisor, unless that has ended.
-  void stop(const stop_order&, const reply_to<void>& = nullptr, const caf::actor_addr& sender = {}) const;
+  /// Rejects later requests, and passes the order to the supervisor, unless that has ended.
+  void stop(const stop_order&, const caf::actor_addr& sender = {});
   /// Returns the read-only actor, which the first call spawns. Null once the tracker has ended.
   reader_actor reader();
 
@@ -134,16 +147,15 @@ private:
   const std::shared_ptr<callback_workers> workers_ = std::make_shared<callback_workers>(node_name_, name());
   const std::shared_ptr<subscription_ids> subscriptions_ =
       std::make_shared<subscription_ids>(node_name_, name());
-  start_gate down_;
+  start_gate closed_, down_;
   std::unique_ptr<journal_file> journal_;
-  stop_state stopping_;
-  shard_directory shards_{size(), stopping_};
+  std::atomic<errc> ended_{errc::none};
+  shard_directory shards_{size(), ended_};
   known_readiness readiness_;
   selection_warnings warnings_{node_name_, name()};
   std::atomic<bool> draining_{false};
 
   mutable std::mutex mutex_; // guards all members below
-  bool closing_ = false;
   std::weak_ptr<tracker_state> value_;
   shard_actor supervisor_;
   actor_work* work_ = nullptr; ///< of `supervisor_`

@@ -24,7 +24,6 @@ supervisor::supervisor(tracker_impl& self, std::shared_ptr<tracker_state> x)
     : actor_work(self, x->node_name(), x->name(), x->spawned()),
       self_(self),
       home_(std::move(x)),
-      on_down_([this](const caf::actor_addr& who, const caf::error& why) { is_down(who, why); }),
       children_(home_->size()),
       ready_(*this, self, home_) {
   for (std::uint32_t i = 0; i < children_.size(); ++i)
@@ -65,22 +64,27 @@ void supervisor::start_next() {
                                [](const child& x) { return x.state == state::running; });
   if (!any) return start_failed(make_error(errc::ignored));
   if (home_->node()) completeness_.start();
-  step(lifecycle::event::started);
   home_->start()->finish({});
 }
 
 void supervisor::spawn_child(std::size_t number) {
   const auto me = self_.address();
   const auto memory = children_[number].memory;
-  const auto farewell = [me, home = home_, number](const caf::actor_addr& who) {
+  // The shard has ended when it has left `on_exit` and its monitors have fired, in either order.
+  // Each of the two then drops its copy of this.
+  const auto report = [me, number, closing = closing_](const caf::error* reason) {
+    const std::unique_ptr<const caf::error> owner{reason};
+    run_in<supervisor>(me, [number, why = *reason](supervisor& self) { self.ended(number, why); });
+  };
+  const std::shared_ptr<caf::error> exit{new caf::error, report};
+  const auto farewell = [home = home_, number, exit](const caf::actor_addr& who) {
     if (home->only_shard()) registry::remove(home.get()); // Its own monitors may spawn it again.
     home->shards().hold_requests(number, who);
-    run_in<supervisor>(me, [who](supervisor& self) { self.is_over(who); });
   };
   auto handle = home_->system().spawn<shard>(home_, static_cast<std::uint32_t>(number),
                                              shard::setup{memory, farewell, route_subscription});
   children_[number] = {.handle = handle, .state = state::starting, .memory = memory};
-  compat::monitor(&self_, handle, on_down_);
+  handle->attach_functor([exit](const caf::error& reason) { *exit = reason; });
   run_in<shard>(handle, [me, number](shard& it) {
     it.start([me, number, who = it.address()](const init_result& result) {
       run_in<supervisor>(me, [=](supervisor& self) { self.started(number, who, result); });
@@ -105,7 +109,7 @@ void supervisor::started(std::size_t number, const caf::actor_addr& who, const i
     break;
   case init_result::kind::stop:
     if (first) start_failed(x.why());
-    return; // the down message will come, and counts as a failure
+    return; // its exit will follow, and counts as a failure
   }
   if (!first) return;
   ++next_;
@@ -118,31 +122,9 @@ void supervisor::start_failed(caf::error why) {
 
 // -- ends of shards -------------------------------------------------------------------------
 
-supervisor::child* supervisor::find(const caf::actor_addr& who) {
-  const auto it = std::find_if(children_.begin(), children_.end(),
-                               [&](const child& x) { return x.handle == who; });
-  return it == children_.end() ? nullptr : &*it;
-}
-
-void supervisor::is_down(const caf::actor_addr& who, const caf::error& why) {
-  auto* x = find(who);
-  if (x == nullptr) return;
-  x->down = true;
-  x->why = why;
-  if (x->over) ended(*x);
-}
-
-void supervisor::is_over(const caf::actor_addr& who) {
-  auto* x = find(who);
-  if (x == nullptr) return;
-  x->over = true;
-  if (x->down) ended(*x);
-}
-
-void supervisor::ended(child& x) {
-  const auto number = static_cast<std::size_t>(&x - children_.data());
+void supervisor::ended(std::size_t number, const caf::error& why) {
+  auto& x = children_[number];
   const auto was = std::exchange(x.state, state::absent);
-  const auto why = std::exchange(x.why, caf::error{});
   x.handle = inner_shard{};
   if (is_stopping()) return finish_if_all_ended();
   if (was == state::ignored) {
@@ -182,15 +164,15 @@ void supervisor::fail(const caf::error& why) {
   x.code = killed ? errc::shutting_down : code_of(why);
   x.text = killed ? "the tracker's actor was killed: start the tracker again" : text_of(why);
   if (x.text.empty()) x.text = describe(x.code);
-  if (home_->stopping().end(x.code)) home_->emit(x);
-  home_->stopping().reject_queued();
+  if (home_->end(x.code)) home_->emit(x);
+  home_->has_failed = true;
 }
 
 void supervisor::stop_children() {
   using kind = stop_order::kind;
   const auto how = order().how;
   if (how == kind::failure) fail(order().reason);
-  home_->stopping().end(errc::shutting_down);
+  home_->end(errc::shutting_down);
   const auto why = make_error(home_->ended());
   // Whoever learns of a failed start may try again at once, so that result waits for `release`.
   if (how != kind::start_failed) home_->start()->finish(why);
@@ -223,12 +205,13 @@ void supervisor::release() {
     x.memory->subscriptions = {};
   }
   home_->start()->finish(order().reason);
+  closing_ = nullptr;
   step(lifecycle::event::released);
 }
 
-bool supervisor::callbacks_are_idle() {
-  const auto& workers = home_->workers();
-  return workers.empty() && workers.wait_idle({}) && home_->calls().wait_for_all({});
+void supervisor::share_with_callbacks(const std::shared_ptr<void>& token) {
+  home_->workers().queues().keep_until_finished(token);
+  home_->calls().keep_until_completed(token);
 }
 
 void supervisor::abandon() {
@@ -241,13 +224,13 @@ void supervisor::abandon() {
   home_->close(is_stopping() ? caf::error{} : caf::error{caf::exit_reason::kill});
   home_->start()->finish(make_error(errc::shutting_down));
   ready_.answer_all(make_error(errc::shutting_down));
+  closing_ = nullptr;
   home_ = nullptr; // Handles may keep the actor for long.
 }
 
 // -- messages -------------------------------------------------------------------------
 
 caf::behavior supervisor::make_behavior() {
-  compat::set_down_handler(&self_, on_down_);
   // Operations come through the mailbox only in a test fixture, so that a test can expect them.
   compat::set_default_handler(&self_, [this](caf::message content) {
     cluster::library_turn::hold_sender(self_.current_sender());

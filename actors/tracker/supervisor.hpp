@@ -16,10 +16,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
-#include <string>
-#include <string_view>
 #include <vector>
 
 namespace rollcall::actors {
@@ -42,12 +39,6 @@ private:
   struct child {
     inner_shard handle;
     supervisor::state state = state::absent;
-    // Its end has two signals, and a restart needs both: CAF 1.x reports the end before
-    // the shard has cleaned up, and the next life must not use a shard_memory that this
-    // one still writes.
-    bool down = false; ///< reported by CAF
-    bool over = false; ///< reported by the shard at its very end
-    caf::error why{};
     /// Passes from one incarnation to the next. While a shard runs, only that shard accesses it.
     std::shared_ptr<shard_memory> memory{};
   };
@@ -55,7 +46,7 @@ private:
   void publish_handle() override;
   void stop_children() override;
   void release() override;
-  bool callbacks_are_idle() override;
+  void share_with_callbacks(const std::shared_ptr<void>& token) override;
   void abandon() override;
   bool is_awaited() const override { return !is_spawned() && !home_->is_own(); }
   bool has_value() const override { return home_->only_shard() || home_->has_value(); }
@@ -64,17 +55,15 @@ private:
   void started(std::size_t number, const caf::actor_addr& who, const init_result&);
   void start_next();
   void start_failed(caf::error);
-  child* find(const caf::actor_addr&);
-  void is_down(const caf::actor_addr&, const caf::error& why);
-  void is_over(const caf::actor_addr&);
-  void ended(child&);
+  void ended(std::size_t number, const caf::error& why);
   void restart(std::size_t number, const caf::error& why);
   void fail(const caf::error& why);
   void finish_if_all_ended();
 
   tracker_impl& self_;
   std::shared_ptr<tracker_state> home_;
-  compat::down_handler on_down_;
+  /// This actor and each shard hold a copy. The last one finishes `tracker_state::closed`.
+  std::shared_ptr<void> closing_{nullptr, [home = home_](void*) { home->closed().finish({}); }};
   std::vector<child> children_;
   std::size_t next_ = 0; ///< the shard whose first start is awaited; then the pool size
   std::deque<std::chrono::steady_clock::time_point> restarts_;

@@ -110,8 +110,7 @@ caf::error blocked_by_fixture() {
 
 template <class T>
 expected<T> wait_for(const tracker_state& where, call_result<T>& x, millis timeout) {
-  auto result = where.stopping().explain(
-      x.wait_until(deadline_of(where, timeout), [&where] { return where.stopping().closed(); }));
+  auto result = where.explain(x.wait_until(deadline_of(where, timeout)));
   if (where.deterministic() && !result && code_of(result.error()) == errc::timed_out)
     return blocked_by_fixture();
   return result;
@@ -155,10 +154,13 @@ void route_call(tracker_state& where, Message& x, const std::shared_ptr<call_res
     const auto number = named_shard(where, detail::shard_key(x));
     send_after_start(where, number, make_shard_call(std::move(x), result));
   } else {
-    route_after_start<Reply>(
-        where, result, [x = std::move(x)](const tracker_request& by, const reply_to<Reply>& reply) {
-          by.route<Reply>(x, reply);
-        });
+    cluster::held_actor held; // It outlives the handle in the message.
+    if constexpr (std::is_same_v<Message, subscribe_msg>) held = x.who;
+    route_after_start<Reply>(where, result,
+                             [call = std::pair{std::move(held), std::move(x)}](
+                                 const tracker_request& by, const reply_to<Reply>& reply) {
+                               by.route<Reply>(call.second, reply);
+                             });
   }
 }
 
@@ -207,7 +209,7 @@ expected<std::shared_ptr<call_result<Reply>>> begin_async(tracker_state* where, 
   return std::make_shared<call_result<Reply>>(
       [weak = where->weak_from_this(), complete = std::move(*complete),
        done = std::move(done)](expected<Reply> y) mutable {
-        if (const auto strong = weak.lock()) y = strong->stopping().explain(std::move(y));
+        if (const auto strong = weak.lock()) y = strong->explain(std::move(y));
         complete([done = std::exchange(done, nullptr), y = std::move(y)]() mutable {
           if (done) done(std::move(y));
         });
@@ -585,25 +587,16 @@ expected<void> end(const std::shared_ptr<tracker_state>& where, stop_order::kind
   if (!where) return make_error(errc::no_such_tracker);
   if (handler_scope::inside(&where->system())) return make_error(errc::would_deadlock);
   const bool is_in_shard = actors::own_shard(*where).has_value();
-  // From now on new operations are refused, also those that wait in mailboxes.
-  where->stopping().end(errc::shutting_down);
-  where->stopping().reject_queued();
   const auto until = deadline_after(timeout);
-  const auto result = std::make_shared<call_result<void>>();
-  // Unlike other calls, this one takes place even if the caller has given up.
-  where->stop({how}, ticket<void>{result, errc::shutting_down});
+  // As a stop_msg does, it follows the requests that wait for the start.
+  where->start()->hold([where, how](const caf::error&) { where->stop({how}); });
   if (is_in_shard) return actors::runs_later();
-  if (where->deterministic() && where->stopping().closed() == errc::none) return blocked_by_fixture();
-  // Whatever the reply is, the tracker has ended when all shards have.
-  (void)result->wait_until(until, [&] { return where->stopping().closed(); });
-  while (where->stopping().closed() == errc::none) {
-    if (cluster::steady_time() >= until)
-      return make_error(errc::timed_out,
-                        "a handler has not returned yet, so its shard still runs: call stop again");
-    cluster::sleep_for(std::chrono::milliseconds{1});
-  }
-  where->workers().close();
-  if (!where->workers().wait_idle(until) || !where->calls().wait_for_all(until))
+  if (where->deterministic() && !where->closed().is_open()) return blocked_by_fixture();
+  if (!wait_for_gate(where->closed(), until))
+    return make_error(errc::timed_out, "the shards are still serving earlier requests, or a "
+                                       "handler has not returned yet: call stop again");
+  // This thread waits itself, since it may be the one that a callback runs in, or waits for.
+  if (!where->workers().queues().close(until) || !where->calls().wait_for_all(until))
     return make_error(errc::timed_out, "a callback has not returned yet: call stop again");
   return {};
 }
@@ -645,20 +638,16 @@ void insist(Stop stop, const std::string& node, const std::string& tracker) {
   }
 }
 
-void end(const tracker& x) {
-  insist([&] { return x.stop(); }, x.node_name(), x.name());
-}
-
 } // namespace
 
 scoped_tracker::~scoped_tracker() {
-  if (value_) end(value_);
+  if (value_) insist([this] { return value_.stop(); }, value_.node_name(), value_.name());
 }
 
 scoped_node::~scoped_node() {
   if (!value_) return;
-  for (auto& x : actors::access::state_of(value_)->running_trackers())
-    end(actors::access::make_tracker(std::move(x)));
+  for (auto& x : actors::access::state_of(value_)->all_trackers())
+    const scoped_tracker stop{actors::access::make_tracker(std::move(x))};
   insist([this] { return value_.stop(); }, value_.name(), {});
 }
 

@@ -100,6 +100,12 @@ expected<std::shared_ptr<tracker_state>> make_state(caf::actor_system& system,
   return result;
 }
 
+bool is_graceful_exit(caf::mailbox_element& element) {
+  const auto& content = element.content();
+  return content.match_elements<caf::exit_msg>()
+         && !compat::is_caf_error(content.get_as<caf::exit_msg>(0).reason, caf::exit_reason::kill);
+}
+
 reader_actor spawn_reader(const std::shared_ptr<tracker_state>& home) {
   const compat::caller_thread caller;
   return caf::actor_cast<reader_actor>(home->system().spawn<reader>(home));
@@ -116,7 +122,7 @@ expected<std::shared_ptr<tracker_state>> spawn_and_wait(caf::actor_system& syste
   const compat::caller_thread caller;
   const auto actor = system.spawn<tracker_impl>(*shards);
   postponed_end = nullptr;
-  const auto started = wait_for_start(*(*shards)->start(), deadline_after(longest_start));
+  const auto started = wait_for_gate(*(*shards)->start(), deadline_after(longest_start));
   if (started) return shards;
   if (code_of(started.error()) == errc::timed_out) // It exits when `init` returns.
     (*shards)->stop({stop_order::kind::start_failed, started.error()});
@@ -181,10 +187,13 @@ const char* tracker_impl::name() const { return "rollcall.tracker"; }
 compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat::executor* caller) {
   if (cluster::rejects_blocking_sender(*element)) return compat::enqueued(false);
   const auto route = find_route(*element);
-  if (route == nullptr) return put_in_mailbox(std::move(element), caller);
+  // As each other way to stop does, an exit message follows the requests that wait for the start.
+  if (route == nullptr && !is_graceful_exit(*element))
+    return put_in_mailbox(std::move(element), caller);
   const auto deliver = [this, route](caf::mailbox_element_ptr next, compat::executor* from) {
     const auto shards = shards_.lock();
-    if (!shards || getf(is_terminated_flag)) return put_in_mailbox(std::move(next), from);
+    if (route == nullptr || !shards || getf(is_terminated_flag))
+      return put_in_mailbox(std::move(next), from);
     if (shards->deterministic()) {
       ++shards->held_by_fixture;
       return put_in_mailbox(std::move(next), from);
@@ -197,11 +206,11 @@ compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat:
     return compat::enqueued(true);
   };
   if (start_->is_open()) return deliver(std::move(element), caller);
-  start_->hold([this, deliver, alive = caf::strong_actor_ptr{ctrl()},
+  start_->hold([this, route, deliver, alive = caf::strong_actor_ptr{ctrl()},
                 held = std::make_shared<caf::mailbox_element_ptr>(std::move(element))](
                    const caf::error& failure) {
     cluster::library_turn::hold((*held)->sender);
-    if (!failure)
+    if (!failure || route == nullptr)
       deliver(std::move(*held), nullptr);
     else if ((*held)->mid.is_request())
       compat::reject(**held, temporary_refusal((*held)->mid, failure));

@@ -110,7 +110,7 @@ void endpoint::begin(const endpoint_listens& x) {
 
 void endpoint::on_tick(const endpoint_tick& x) {
   if (x.generation != generation_) return;
-  if (stopped_) return finish_once_closed();
+  if (stopped_) return finish();
   armed_ = instant::max();
   // Two nodes that dial each other have two connections, and CAF closes one. The other one knows why
   // the link ends.
@@ -255,8 +255,11 @@ void endpoint::stop_unless_replies_wait() {
 /// A peer closes its connection when it has read our last bytes. A process that exits earlier loses
 /// what CAF has not written, and resets a connection that has unread input.
 void endpoint::finish_once_closed() {
-  if (steady_time() >= stop_deadline_ || setup_.network->connections().nodes().empty()) return finish();
-  send_after(1ms, caf::actor{this}, caf::make_message(endpoint_tick{++generation_}));
+  const auto tick = caf::make_message(endpoint_tick{++generation_});
+  setup_.network->connections().keep_until_closed({nullptr, [tick, me = address()](void*) {
+    compat::anon_send(caf::actor_cast<caf::actor>(me), tick);
+  }});
+  send_after(std::chrono::ceil<millis>(stop_deadline_ - steady_time()), caf::actor{this}, tick);
 }
 
 void endpoint::finish() {

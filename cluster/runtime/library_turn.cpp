@@ -132,6 +132,13 @@ void library_turn::hold(const caf::strong_actor_ptr& actor) noexcept {
     append_if_possible(turn->others_, held_actor{actor});
 }
 
+bool library_turn::bounces(const caf::abstract_actor& self, const caf::mailbox_element& element) {
+  using flags = caf::abstract_actor;
+  if (!self.getf(flags::is_shutting_down_flag | flags::is_terminated_flag)) return false;
+  compat::reject(element, caf::make_error(caf::sec::request_receiver_down));
+  return true;
+}
+
 void library_turn::hold_unread_senders(caf::scheduled_actor& self) {
   auto& mailbox = self.mailbox();
   if (current() == nullptr || !current()->executes(&self) || mailbox.closed()) return;

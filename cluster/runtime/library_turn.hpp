@@ -79,6 +79,9 @@ public:
   /// Holds the senders of the messages that an exiting actor leaves unread. CAF 0.17 drops those
   /// messages after `on_exit`, and CAF 1.x in `on_cleanup`, so call it in both.
   static void hold_unread_senders(caf::scheduled_actor& self);
+  /// Call it in `enqueue`. If the actor is exiting, it bounces the message as a closed mailbox
+  /// does, and returns true. Otherwise a message could arrive after `hold_unread_senders`.
+  static bool bounces(const caf::abstract_actor& self, const caf::mailbox_element&);
 
 private:
   friend class held_actor;

@@ -157,7 +157,8 @@ public:
 
   using Base::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr x, compat::executor* caller) override {
-    if (rejects_blocking_sender(*x)) return compat::enqueued(false);
+    if (rejects_blocking_sender(*x) || library_turn::bounces(*this, *x))
+      return compat::enqueued(false);
     return Base::enqueue(std::move(x), placement_.executor(caller));
   }
   void launch(compat::executor* caller, bool lazy, bool) override {
