@@ -19,7 +19,7 @@ set_tests_properties(guest_late_stop PROPERTIES TIMEOUT 120)
 set(certificates ${CMAKE_CURRENT_BINARY_DIR}/certificates)
 add_test(NAME guest_certificates COMMAND ${PROJECT_SOURCE_DIR}/script/certs ${certificates} node)
 set_tests_properties(guest_certificates PROPERTIES FIXTURES_SETUP guest_certificates)
-foreach(variant plain tls shared_openssl)
+foreach(variant plain tls shared_openssl burst)
   add_test(NAME guest_exit_${variant} COMMAND guest_exit ${variant} 40 ${certificates})
   add_test(NAME guest_exit_${variant}_long CONFIGURATIONS all COMMAND guest_exit ${variant} 2000 ${certificates})
   set_tests_properties(guest_exit_${variant} guest_exit_${variant}_long PROPERTIES

@@ -1,8 +1,10 @@
 // `exit()` neither crashes nor hangs while a node starts, connects or exchanges presences.
 //
-//     guest_exit plain|tls|shared_openssl ROUNDS CERTIFICATE_DIRECTORY
+//     guest_exit plain|tls|shared_openssl|burst ROUNDS CERTIFICATE_DIRECTORY
 //
 // With shared_openssl the application has used OpenSSL first, so OpenSSL cleans up at exit.
+// With burst the actor systems end first, in the middle of a burst, and must lose no destructor.
+#include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -72,6 +74,57 @@ struct application {
   std::abort();
 }
 
+std::atomic<int> living_sessions{0};
+
+/// Quits at once, so its requests have the last references to it.
+class session : public caf::event_based_actor {
+public:
+  session(caf::actor_config& cfg, rollcall::tracker lobby, caf::actor remote)
+      : event_based_actor(cfg), lobby_(std::move(lobby)), remote_(std::move(remote)) {
+    ++living_sessions;
+  }
+  ~session() override { --living_sessions; }
+  session(const session&) = delete;
+  session& operator=(const session&) = delete;
+
+  caf::behavior make_behavior() override {
+    const auto actor = caf::actor_cast<caf::actor>(lobby_.as_actor());
+    rollcall::compat::send(this, actor, rollcall::track_msg{address(), "room", "ada"});
+    rollcall::compat::send(this, actor, rollcall::sync_msg{});
+    if (remote_) rollcall::compat::send(this, remote_, rollcall::count_msg{"room"});
+    return {};
+  }
+
+private:
+  rollcall::tracker lobby_;
+  caf::actor remote_;
+};
+
+/// In every other round, the nodes have a link, and the sessions also send over it.
+[[noreturn]] void end_in_burst(int round) {
+  {
+    application first{{}};
+    application second{{}};
+    const auto start = [](application& host, const rollcall::cluster_options& options) {
+      const auto node =
+          rollcall::find_node(host.system.spawn<rollcall::node_impl>(options)).value();
+      const auto actor = host.system.spawn<rollcall::tracker_impl>(
+          rollcall::tracker_options{.name = "lobby", .pool_size = 2}, node);
+      return std::pair{node, rollcall::find_tracker(actor).value()};
+    };
+    const auto [a, on_a] = start(first, {.node_name = "a"});
+    const auto [b, on_b] = start(second, {.node_name = "b", .seeds = {a.listen()}});
+    caf::actor remote;
+    while (round % 2 == 0 && !remote)
+      if (const auto found = b.find_reader("a", "lobby"))
+        remote = caf::actor_cast<caf::actor>(*found);
+      else
+        std::this_thread::sleep_for(1ms);
+    for (int i = 0; i < 20 + round % 100; ++i) second.system.spawn<session>(on_b, remote);
+  }
+  std::exit(living_sessions == 0 ? EXIT_SUCCESS : EXIT_FAILURE); // NOLINT(concurrency-mt-unsafe)
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -80,7 +133,7 @@ int main(int argc, char** argv) {
   const int rounds = std::stoi(argv[2]);
   const std::string directory = argv[3];
   rollcall::tls_options tls;
-  if (variant != "plain")
+  if (variant != "plain" && variant != "burst")
     tls = {.certificate = directory + "/node.pem",
            .key = directory + "/node.key",
            .ca = directory + "/ca.pem",
@@ -93,6 +146,7 @@ int main(int argc, char** argv) {
     const auto child = ::fork();
     if (child == 0) {
       ::alarm(120); // ends a process that hangs
+      if (variant == "burst") end_in_burst(round);
       linger_at_exit();
       run_and_exit(tls, round);
     }
