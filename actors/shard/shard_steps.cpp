@@ -41,13 +41,9 @@ shard::shard(caf::actor_config& config, std::shared_ptr<tracker_state> home, std
           *this, *home_, number, memory_->subscriptions, copies_,
           [this] { timers_.post(task::take_acks); },
           [this](auto at) { timers_.set_no_later_than(timer::paced_diffs, at); }),
-      reporter_(home_, number, subscribers_) {
-  home_->stopping().shard_begins();
-}
+      reporter_(home_, number, subscribers_) {}
 
-shard::~shard() {
-  if (phase_ != phase::exited) home_->stopping().shard_ends();
-}
+shard::~shard() = default;
 
 // -- start and exit --------------------------------------------------------------------
 
@@ -141,7 +137,6 @@ void shard::on_exit() {
   }
 
   cluster::library_turn::hold_unread_senders(*this);
-  home_->stopping().shard_ends();
   // Pending timers may keep this object for a long time, and it must not keep the tracker.
   memory_ = nullptr;
   home_ = nullptr;

@@ -3,14 +3,13 @@
 // Thread-safety: any thread.
 #pragma once
 
+#include "actors/callbacks/callback_set.hpp"
 #include "actors/callbacks/callbacks.hpp"
 
-#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
-#include <vector>
 
 namespace rollcall::actors {
 
@@ -30,20 +29,12 @@ public:
   void remove(std::uint64_t id);
   /// Logs that a worker has exited although its subscription was open.
   void log_failure(const std::string& reason) const;
-  /// Lets each worker run the callbacks for the messages that it has, and then exit.
-  void finish();
-  /// No callback begins after this.
-  void close();
-  bool empty() const;
-  /// Waits for the running callbacks. Returns false when the time is up.
-  bool wait_idle(std::chrono::steady_clock::time_point until) const;
+  /// No worker starts after this. With `is_failure`, each runs the callbacks for the messages that
+  /// it has, and otherwise no callback begins.
+  void end(bool is_failure);
+  const callback_set& queues() const noexcept { return queues_; }
 
 private:
-  struct worker {
-    caf::actor actor;
-    std::weak_ptr<callback_queue> queue;
-  };
-  std::vector<std::shared_ptr<callback_queue>> queues() const;
   /// Returns false if the tracker has ended.
   bool add(std::uint64_t id, const callback_worker&);
   static void finish(const caf::actor&);
@@ -52,8 +43,8 @@ private:
   const std::string tracker_;
   mutable std::mutex mutex_;
   bool has_ended_ = false;
-  std::map<std::uint64_t, worker> workers_;
-  std::vector<std::weak_ptr<callback_queue>> late_; ///< These were removed while a callback ran.
+  std::map<std::uint64_t, caf::actor> workers_;
+  callback_set queues_;
 };
 
 } // namespace rollcall::actors

@@ -25,7 +25,7 @@ expected<cluster::node_snapshot> take_snapshot(const tracker& here,
   if (actors::handler_scope::inside(&shards->system()) || actors::own_shard(*shards))
     return make_error(errc::would_deadlock);
   const auto until = actors::deadline_after(here.timeout());
-  if (auto started = actors::wait_for_start(*shards->start(), until); !started)
+  if (auto started = actors::wait_for_gate(*shards->start(), until); !started)
     return started.error();
   const auto result = std::make_shared<actors::call_result<cluster::node_snapshot>>();
   actors::collect_snapshot(shards, node, [result](auto x) { result->set(std::move(x)); });

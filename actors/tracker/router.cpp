@@ -60,7 +60,7 @@ template <class Reply>
 std::shared_ptr<call_result<Reply>> tracker_request::result_for(reply_to<Reply> reply) const {
   return std::make_shared<call_result<Reply>>(
       [home = home_, reply = std::move(reply)](expected<Reply> outcome) {
-        reply(home->stopping().explain(std::move(outcome)));
+        reply(home->explain(std::move(outcome)));
       });
 }
 
@@ -229,10 +229,13 @@ void tracker_request::await_first_states(const reply_to<void>& reply) const {
 }
 
 void tracker_request::stop(bool permdown, const reply_to<void>& reply) const {
-  home_->stopping().end(
-      errc::shutting_down); // Later requests are rejected, and earlier ones are served.
   const auto how = permdown ? stop_order::kind::permdown : stop_order::kind::graceful;
-  home_->stop({how}, reply, caf::actor_cast<caf::actor_addr>(sender_.get()));
+  home_->stop({how}, caf::actor_cast<caf::actor_addr>(sender_.get()));
+  // The actor exits after the callbacks, so none of them may wait for that, nor may `async`.
+  const bool follows_callbacks = sender_ && !callback_gate::this_thread_is_in_call();
+  (follows_callbacks ? home_->down() : home_->closed()).wait([reply](const caf::error& /*why*/) {
+    reply({});
+  });
 }
 
 // -- messages -------------------------------------------------------------------------
