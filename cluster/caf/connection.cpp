@@ -68,8 +68,15 @@ bool connection_state::has_spoken() const noexcept {
   return spoken_;
 }
 
-void connection_state::closed() noexcept {
+void connection_state::keep_until_closed(std::shared_ptr<void> token) {
   const std::lock_guard lock{mutex_};
+  if (!is_closed_) token_.swap(token);
+}
+
+void connection_state::closed() noexcept {
+  std::shared_ptr<void> token; // It is destroyed without the lock.
+  const std::lock_guard lock{mutex_};
+  token.swap(token_);
   fd_ = -1;
   is_closed_ = true;
   closing_.notify_all();

@@ -58,6 +58,7 @@ public:
   /// Waits until CAF has closed the connection, and has forgotten its route. Returns false if that
   /// takes longer.
   bool wait_until_closed(std::chrono::steady_clock::time_point);
+  void keep_until_closed(std::shared_ptr<void> token);
   /// Shuts down both directions. CAF then sees the connection as closed.
   virtual void cut() noexcept;
 
@@ -94,6 +95,7 @@ private:
   const std::chrono::steady_clock::time_point since_ = std::chrono::steady_clock::now();
   mutable std::mutex mutex_;
   std::condition_variable closing_;
+  std::shared_ptr<void> token_;
   int fd_ = -1;
   bool is_closed_ = false;
   enum class ending : std::uint8_t { none, cut, failed } ending_ = ending::none;

@@ -6,6 +6,7 @@
 #include "cluster/caf/link_scribe.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/exit_barrier.hpp"
+#include "cluster/runtime/library_turn.hpp"
 #include "cluster/wire/arrival_meter.hpp"
 
 #include <caf/actor_system_config.hpp>
@@ -111,6 +112,7 @@ public:
   using io::basp_broker::by_id;
   using io::basp_broker::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr element, compat::executor*) override {
+    if (library_turn::bounces(*this, *element)) return compat::enqueued(false);
     disable_connection_timeout(*element);
     if (!executor_) return io::basp_broker::enqueue(std::move(element), nullptr);
     // NOLINTNEXTLINE(bugprone-parent-virtual-call): the broker's own function ignores the executor

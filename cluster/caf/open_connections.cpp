@@ -169,6 +169,11 @@ void open_connections::cut_if(const std::function<bool(const connection_state&)>
     if (f(*x)) x->cut();
 }
 
+void open_connections::keep_until_closed(const std::shared_ptr<void>& token) {
+  const std::lock_guard lock{mutex_};
+  for (const auto& x : standing()) x->keep_until_closed(token);
+}
+
 std::set<std::string> open_connections::nodes() {
   const std::lock_guard lock{mutex_};
   std::set<std::string> names;

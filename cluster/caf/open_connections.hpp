@@ -58,6 +58,8 @@ public:
   /// connections has bytes that this process has not read.
   bool cut_after(mesh::link_loss, const std::string& node);
   void cut_if(const std::function<bool(const connection_state&)>&);
+  /// Keeps the token until the connections that are open now have closed.
+  void keep_until_closed(const std::shared_ptr<void>& token);
   std::set<std::string> nodes(); ///< those with an open connection
 
 private:
