@@ -84,9 +84,9 @@ void shard::abandon_held() {
   for (const auto& [resume, result] : held_.abandon()) resume(result);
 }
 
-void shard::before_resuming(work_kind kind, std::uint64_t sender, bool is_heard) {
+void shard::before_resuming(work_kind kind, std::uint64_t caller, bool is_heard) {
   batch_.before_message(kind);
-  followers_batch().set_caller(sender);
+  followers_batch().set_caller(caller);
   resumed_has_caller_ = is_heard;
 }
 
