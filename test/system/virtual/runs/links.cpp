@@ -64,7 +64,9 @@ private:
   void sync(const process& home, bool is_healthy) {
     const auto key = std::to_string(++last_mark_);
     run_.succeeds(home.lobby.track_lease("marks", key, {}, 1h));
-    const auto reply = home.lobby.sync(run_.with_jitter(200ms));
+    // Before readiness, it may first wait 4.5 s behind the messages of other workloads.
+    const auto reply =
+        home.lobby.with_timeout(home.is_ready ? 5s : 10s).sync(run_.with_jitter(200ms));
     if (!run_.succeeds(reply)) return;
     for (const auto* const peer : run_.live()) {
       const bool is_synced = peer == &home || std::ranges::count(reply->synced, peer->name) != 0;

@@ -40,6 +40,9 @@ void run::node_main(caf::actor_system& system, cluster_options options) {
                                                *find_tracker(lobby), history,
                                                options.timeouts.silence + own.link_grace.value()});
   latest_[home.name] = &home;
+  succeeds(home.lobby.async(ready_msg{86'400'000}, [&home](const expected<void>& ready) {
+    home.is_ready = static_cast<bool>(ready);
+  }));
   for (const auto& one : workloads_) one->started(home);
 }
 

@@ -37,12 +37,16 @@ struct process {
   tracker lobby;
   std::shared_ptr<full_history> history; ///< Is empty in a calm run, which has no handler.
   millis detection_time;                 ///< It hides a silent node within this time.
+  bool is_ready = false;
   bool is_paused = false;
   bool is_draining = false;
   bool has_ended = false;
   millis paused_at{0};
   millis resumed_at{0};
   int killed_actors = 0; ///< The number of its shards and endpoints that were killed.
+
+  /// Before readiness, an exit may wait that long behind the messages of other actors.
+  millis exit_delay() const noexcept { return is_ready ? 0ms : 4500ms; }
 };
 
 /// It is destroyed before the cluster, so it may hold actor handles. Its actors may point to it,

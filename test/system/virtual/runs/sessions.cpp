@@ -94,7 +94,8 @@ private:
       for (const auto one : home.lobby.list(topic)) listed.insert(number_in(one.meta()));
       return !listed.contains(before.number) && (number == 0 || listed.contains(number));
     };
-    run_.await(has_changed, 1s, "a call of own_presence has had no effect");
+    run_.await(has_changed, 1s + (exits ? home.exit_delay() : 0ms),
+               "a call of own_presence has had no effect");
   }
 
   owner_log owners_;

@@ -9,11 +9,7 @@ public:
   using workload::workload;
 
   /// A subscription in the node's main would block it until the node is ready.
-  void started(process& home) override {
-    run_.succeeds(home.lobby.async(ready_msg{86'400'000}, [this, &home](const auto& ready) {
-      if (ready) unobserved_.push_back(&home);
-    }));
-  }
+  void started(process& home) override { unobserved_.push_back(&home); }
   void begins_to_drain(process& home) override { owners_.drain(home.name); }
   void ends(process& home) override { owners_.stop(home.name); }
 
@@ -31,6 +27,7 @@ public:
 
   void check_at_rest() override {
     observe_ready_nodes();
+    run_.require(unobserved_.empty(), "at rest, a node is not ready");
     run_.net().advance(run_.with_jitter(0ms));
     for (auto& one : observers_) one.check_at_rest();
     const auto& lobby = run_.live().front()->lobby;
@@ -51,8 +48,11 @@ private:
 
   void observe_ready_nodes() {
     for (auto* const home : std::exchange(unobserved_, {})) {
-      if (home->is_paused) unobserved_.push_back(home);
-      if (home->is_paused || home->has_ended) continue;
+      if (home->has_ended) continue;
+      if (home->is_paused || !home->is_ready) {
+        unobserved_.push_back(home);
+        continue;
+      }
       auto& judged = observers_.emplace_back(run_, owners_, *home, "users", "a callback");
       const auto see = [&judged](std::uint32_t /*shard*/, const auto& what) { judged.see(what); };
       run_.succeeds(home->lobby.subscribe({selection::topic, "users", true}, {see, see}));
@@ -99,14 +99,14 @@ private:
           if (number_in(listed.meta()) == one.number) return false;
         return true;
       };
-      run_.await(has_left, 0ms, "a killed tab is listed");
+      run_.await(has_left, home.exit_delay(), "a killed tab is listed");
     } else {
       run_.succeeds(home.lobby.renew(one.held, millis{100 + random_.below(3000)}));
     }
   }
 
   owner_log owners_;
-  std::vector<process*> unobserved_; ///< They are ready.
+  std::vector<process*> unobserved_;
   std::deque<observer> observers_;
   std::map<const process*, std::vector<tab>> tabs_;
   meta_number last_number_ = 0;
