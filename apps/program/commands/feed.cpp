@@ -128,7 +128,8 @@ bool feed::tell_undone(std::uint32_t shard, const diff& changes) {
   bool has_told = false;
   for (const auto& topic : x.reads.topics()) {
     const auto undone =
-        locked_topic{x.reads, topic}.take_undone(resyncs_of(shard), tracker_.list(topic));
+        locked_topic{x.reads, topic}.undone(resyncs_of(shard), tracker_.list(topic), {});
+    locked_topic{x.reads, topic}.forget(undone);
     auto before = presences_in(x.told, {topic}), shown = before;
     std::erase_if(shown, [&](const presence& p) {
       return std::ranges::binary_search(undone.leaves, p.ref, {}, &presence::ref);
