@@ -151,6 +151,17 @@ std::string with_topic(std::string_view op, std::string_view topic) {
   return out.take();
 }
 
+/// A read fails if its node is not ready within 4.5 s, which a busy machine may cause.
+object read_topic(node& from, std::string_view op, std::string_view topic) {
+  object answer;
+  eventually([&] {
+    answer = from.ask(with_topic(op, topic));
+    return answer.contains("ok") || text(answer, "error") != "not_delivered";
+  });
+  require_ok(answer);
+  return answer;
+}
+
 } // namespace
 
 std::string node::track(std::string_view as, std::string_view topic, std::string_view key,
@@ -164,8 +175,7 @@ std::string node::track(std::string_view as, std::string_view topic, std::string
 }
 
 std::vector<object> node::presences(std::string_view topic, std::string_view op) {
-  auto answer = ask(with_topic(op, topic));
-  require_ok(answer);
+  auto answer = read_topic(*this, op, topic);
   std::vector<object> all;
   for (const auto& p : answer.at("presences").as_array()) all.push_back(p.as_object());
   return all;
@@ -178,9 +188,7 @@ keys node::list(std::string_view topic, std::string_view op) {
 }
 
 std::size_t node::count(std::string_view topic) {
-  auto answer = ask(with_topic("count", topic));
-  require_ok(answer);
-  return answer.at("count").to_number<std::size_t>();
+  return read_topic(*this, "count", topic).at("count").to_number<std::size_t>();
 }
 
 std::string node::replica(std::string_view name) {
