@@ -376,11 +376,17 @@ std::string_view read_key(const char*& p, const char* end) noexcept {
   return {text, static_cast<std::size_t>(n)};
 }
 
+/// Most fields are strings, which need no call.
+inline const char* skip_field(const char* p, const char* end) noexcept {
+  const bool is_string = p != end && *p == static_cast<char>(meta_tag::string);
+  return is_string ? crdt::skip_string(p + 1, end) : crdt::skip_value(p, end);
+}
+
 meta_view value_at(const container& c, std::uint64_t i) noexcept {
   auto p = c.values;
-  for (; i > 0 && p != nullptr; --i) p = crdt::skip_value(p, c.end);
+  for (; i > 0 && p != nullptr; --i) p = skip_field(p, c.end);
   if (p == nullptr) return {};
-  auto q = crdt::skip_value(p, c.end);
+  auto q = skip_field(p, c.end);
   if (q == nullptr) return {};
   return meta_view{{p, static_cast<std::size_t>(q - p)}};
 }
@@ -480,16 +486,21 @@ void meta_view::iterator::read() noexcept {
   names_.remove_prefix(static_cast<std::size_t>(name - names_.data()));
 }
 
+// The values follow all keys, so one pass finds both the key and the first value.
 meta_view meta_view::operator[](std::string_view key) const noexcept {
   if (type() != kind::map) return {};
-  auto c = open(bytes_);
-  auto p = c.keys;
-  for (std::uint64_t i = 0; i < c.count; ++i) {
-    auto k = read_key(p, c.values);
-    if (k == key) return value_at(c, i);
-    if (k > key) break;
+  container c;
+  c.end = bytes_.data() + bytes_.size();
+  c.values = crdt::get_varint(bytes_.data() + 1, c.end, c.count);
+  auto found = c.count;
+  for (std::uint64_t i = 0; i < c.count && c.values != nullptr; ++i) {
+    std::uint64_t n = 0;
+    const auto* const name = crdt::get_varint(c.values, c.end, n);
+    c.values = name == nullptr ? nullptr : crdt::skip_bytes(name, c.end, n);
+    if (c.values != nullptr && found == c.count && key == std::string_view(name, c.values))
+      found = i;
   }
-  return {};
+  return found == c.count ? meta_view{} : value_at(c, found);
 }
 
 meta_view meta_view::at(std::size_t i) const noexcept {
