@@ -1,5 +1,6 @@
 // The encoding of values in messages to other processes, whole messages as bytes, and messages as text
 // for CAF's log. All lengths are checked; a wrong one makes CAF refuse the message.
+#include "actors/messages/message_size.hpp"
 #include "base/enum_names.hpp"
 #include "base/text.hpp"
 #include "cluster/runtime/caf_system.hpp"
@@ -8,6 +9,7 @@
 #include "rollcall/messages.hpp"
 
 #include <initializer_list>
+#include <type_traits>
 #include <vector>
 
 namespace rollcall::compat {
@@ -165,6 +167,7 @@ void get(reader& in, topic_diff& x) {
 template <class T>
 std::string packed(const T& x) {
   std::string out;
+  if constexpr (std::is_base_of_v<presence, T>) out.reserve(actors::encoded_size(x));
   put(out, x);
   return out;
 }

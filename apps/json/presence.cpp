@@ -1,5 +1,6 @@
 #include "json/presence.hpp"
 
+#include "base/text.hpp"
 #include "json/names.hpp"
 
 #include <cstdint>
@@ -10,13 +11,17 @@ namespace rollcall {
 
 namespace {
 
+/// A list has thousands of presences, so this escapes only the strings that may need it.
 void append_members(json_writer& out, std::string_view key, const meta_view& meta,
                     const std::string& node, std::uint64_t actor, const ref& join,
                     const std::optional<ref>& before) {
-  out.member("key", spell_name(key)).raw_member("meta", meta.to_json());
-  out.member("ref", to_string(join));
-  if (before) out.member("prev_ref", to_string(*before));
-  out.member("replica", node).member("pid", node + "#" + std::to_string(actor));
+  auto& text = out.append_raw();
+  append_json_name(text.append(R"("key":)"), key);
+  append_json(text.append(R"(,"meta":)"), meta);
+  text.append(R"(,"ref":")").append(to_string(join));
+  if (before) text.append(R"(","prev_ref":")").append(to_string(*before));
+  append_json_string(text.append(R"(","replica":)"), node);
+  append_json_string(text.append(R"(,"pid":)"), node + '#' + std::to_string(actor));
 }
 
 void append_members(json_writer& out, const presence& p) {

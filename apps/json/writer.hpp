@@ -32,6 +32,11 @@ public:
     return raw(std::to_string(x));
   }
   json_writer& raw(std::string_view json); ///< a value as JSON text
+  /// Returns the text, to which the caller must append one value, or the members of an object.
+  std::string& append_raw() {
+    separate();
+    return text_;
+  }
 
   template <class T>
   json_writer& member(std::string_view name, const T& x) {
