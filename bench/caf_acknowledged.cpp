@@ -6,6 +6,7 @@
 //
 // One actor is tracked under all keys. track_distinct: the same with an actor, and so a monitor,
 // for each presence.
+#include "bench/ignores_diffs.hpp"
 #include "bench/population.hpp"
 #include "bench/rows.hpp"
 #include "rollcall/rollcall.hpp"
@@ -86,15 +87,11 @@ caf::behavior client(caf::event_based_actor* self, std::shared_ptr<const request
   }};
 }
 
-class nobody : public tracker_handler {
-  void handle_diff(const diff&) override {}
-};
-
 // An actor system with a tracker of one shard, an echo actor, and a client for each.
 class arena {
 public:
   explicit arena(std::size_t actors, bool detaches_echo = false) {
-    auto started = start_tracker(system_, make_handler<nobody>(), {.name = "bench"});
+    auto started = start_tracker(system_, make_handler<ignores_diffs>(), {.name = "bench"});
     if (!started) fail(render(started.error()));
     tracker_ = *started;
     auto what = std::make_shared<requests>();

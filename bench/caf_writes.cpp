@@ -1,6 +1,7 @@
 // Acknowledged writes by 64 actors, each with one request in flight. track_by_actors tracks 100,000
 // other actors in one topic, as peers/phoenix.exs does with processes, and starts again.
 // In update_by_actors, each of the 64 updates its own presence, in a room of its own.
+#include "bench/ignores_diffs.hpp"
 #include "bench/population.hpp"
 #include "bench/rows.hpp"
 #include "rollcall/rollcall.hpp"
@@ -45,7 +46,7 @@ void write_by_actors(benchmark::State& state, bool updates) {
   using namespace rollcall;
   config settings;
   caf::actor_system system{settings};
-  const auto lobby = start_tracker(system, handler_factory{}, {.name = "bench"});
+  const auto lobby = start_tracker(system, make_handler<bench::ignores_diffs>(), {.name = "bench"});
   if (!lobby) return state.SkipWithError("the tracker has not started");
   while (state.KeepRunningBatch(writes::actors * writes::per_actor)) {
     const auto run = std::make_shared<writes>();

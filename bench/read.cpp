@@ -1,5 +1,5 @@
 // The cost of reads in a topic of N: list_unchanged/N, list_changed/N, list_iterate/N,
-// get_by_key/N, count/N.
+// get_by_key/N, count/N. They time the table alone: bench/calls has the rows to compare with peers.
 #include "bench/population.hpp"
 #include "bench/rows.hpp"
 
@@ -52,7 +52,8 @@ void list_iterate(benchmark::State& state) {
   const auto& table = kept<readable>(state.range(0)).store.table();
   for (auto _ : state) {
     std::size_t bytes = 0;
-    for (const auto p : table.list(topic)) bytes += p.key().size() + p.meta().bytes().size();
+    for (const auto p : table.list(topic))
+      bytes += p.meta()["status"].as_string().value_or("").size();
     benchmark::DoNotOptimize(bytes);
   }
   state.SetItemsProcessed(state.iterations() * state.range(0));

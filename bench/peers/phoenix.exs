@@ -64,19 +64,6 @@ defmodule Bench do
     end)
   end
 
-  def reads do
-    with_tracker(:reads, 10_000, fn owners ->
-      fill(:reads, owners)
-      # Reads are slower while a delta waits for its broadcast.
-      Process.sleep(2000)
-      list = fn _ -> 10_000 = length(Tracker.list(:reads, "lobby")) end
-      report("list_ns", nanoseconds(fn -> Enum.each(1..100, list) end) / 100)
-      some = Enum.take_random(owners, 500)
-      get = fn {_, key} -> [_] = Tracker.get_by_key(:reads, "lobby", key) end
-      report("get_ns", nanoseconds(fn -> Enum.each(some, get) end) / 500)
-    end)
-  end
-
   # Decodes deltas of 100 joins, and merges them into a copy that holds `size` presences.
   def merges(size) do
     change = fn owner, numbers, how -> Enum.reduce(numbers, State.reset_delta(owner), how) end
@@ -132,7 +119,6 @@ Bench.Handler.start_pubsub()
 # Each part gets a process of its own, so that it does not collect the garbage of another.
 alone = fn work -> work |> Task.async() |> Task.await(:infinity) end
 alone.(&Bench.writes/0)
-alone.(&Bench.reads/0)
 for size <- [1_000, 10_000, 100_000], do: alone.(fn -> Bench.merges(size) end)
 
 {:ok, _, other} = :peer.start_link(%{name: :other, host: ~c"127.0.0.1", args: [~c"-pa" | :code.get_path()]})
