@@ -3,6 +3,10 @@
 namespace rollcall::actors {
 
 void call_shard(const inner_shard& receiver, shard_call operation) {
+  if (operation.try_answer && receiver) {
+    auto& self = dynamic_cast<shard&>(*caf::actor_cast<caf::abstract_actor*>(receiver));
+    if (operation.try_answer(self.while_idle())) return;
+  }
   run_in<shard>(
       receiver, [run = std::move(operation.run)](shard& self) { run(&self); }, operation.kind);
 }

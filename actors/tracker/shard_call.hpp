@@ -17,6 +17,8 @@ struct shard_call {
   /// Is called at most once: inside the shard, or with the reason why the call cannot reach it.
   std::function<void(const expected<shard*>&)> run;
   work_kind kind = work_kind::query;
+  /// Only an `idle_query` has it. If it returns true, it has taken the place of `run`.
+  std::function<bool(idle_queries&)> try_answer{};
 };
 
 /// Returns a call that sets `result`. If the shard dies with the call in its mailbox, the result is
@@ -26,6 +28,11 @@ template <class Reply, class Message>
 shard_call make_shard_call(Message&& operation, const std::shared_ptr<call_result<Reply>>& result,
                            std::uint64_t sender = 0) {
   constexpr auto row = row_of<std::remove_cvref_t<Message>>;
+  std::function<bool(idle_queries&)> try_answer;
+  if constexpr (idle_query<std::remove_cvref_t<Message>>)
+    try_answer = [operation, result](idle_queries& by) {
+      return by.try_answer(operation, *result);
+    };
   return {[message = std::forward<Message>(operation),
            caller = thread_caller<Reply>{{result, errc::timed_out},
                                          row.is_ask ? steady_now() : millis{0},
@@ -35,7 +42,7 @@ shard_call make_shard_call(Message&& operation, const std::shared_ptr<call_resul
             if (!progress.begins()) return;
             (*receiver)->handle_call(message, caller);
           },
-          row.kind == work_kind::track ? work_kind::change : row.kind};
+          row.kind == work_kind::track ? work_kind::change : row.kind, std::move(try_answer)};
 }
 
 void call_shard(const inner_shard& receiver, shard_call);
