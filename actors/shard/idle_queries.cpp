@@ -11,20 +11,6 @@ namespace rollcall::actors {
 
 namespace {
 
-/// While it exists, this thread may hold the lock of a shard. A reply may cause another query.
-struct answering_scope {
-  answering_scope() noexcept { is_open = true; }
-  ~answering_scope() { is_open = false; }
-  answering_scope(const answering_scope&) = delete;
-  answering_scope& operator=(const answering_scope&) = delete;
-
-  static inline thread_local bool is_open = false;
-};
-
-bool acts_for_rollcall() {
-  return answering_scope::is_open || cluster::library_turn::current() != nullptr;
-}
-
 // These return at least the number of presences in the reply.
 std::uint64_t most_presences(const crdt::presence_table& table, const list_msg& query) {
   return table.count(query.topic);
@@ -59,7 +45,7 @@ bool idle_queries::is_idle() const {
 
 template <class Message, class Reply>
 bool idle_queries::answer_if_idle(const Message& query, Reply reply) {
-  const answering_scope scope;
+  const cluster::library_turn turn; // A query that the reply causes takes the mailbox.
   const std::unique_lock lock{mutex_, std::try_to_lock};
   if (!lock || !is_idle()) return false;
   // Up to that size, `handle` also replies before it returns.
@@ -80,7 +66,7 @@ bool idle_queries::answer_if_idle(const Message& query, Reply reply) {
 
 template <idle_query Message>
 bool idle_queries::try_answer(const Message& query, call_result<reply_of<Message>>& result) {
-  if (!has_real_threads_ || acts_for_rollcall()) return false;
+  if (!has_real_threads_ || cluster::library_turn::current() != nullptr) return false;
   return answer_if_idle(
       query, [&result](expected<reply_of<Message>>&& reply) { result.set(std::move(reply)); });
 }
@@ -102,7 +88,7 @@ bool idle_queries::try_answer_as(caf::mailbox_element& element) {
 }
 
 bool idle_queries::try_answer(caf::mailbox_element& element) {
-  if (!has_real_threads_ || acts_for_rollcall()) return false;
+  if (!has_real_threads_ || cluster::library_turn::current() != nullptr) return false;
   if (element.mid.is_response()) return false;
   return try_answer_as<list_msg>(element) || try_answer_as<get_by_key_msg>(element)
          || try_answer_as<count_msg>(element) || try_answer_as<page_msg>(element);

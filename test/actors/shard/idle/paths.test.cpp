@@ -134,9 +134,14 @@ TEST_CASE_METHOD(small_rooms, "the query of a broker takes the mailbox") {
 
 TEST_CASE_METHOD(small_rooms, "the query of an actor of another node takes the mailbox") {
   test_system other;
-  CHECK(path_when_idle(
-            [&](auto replies) { other.get().spawn(querying(lobby.shard(0), count, replies)); })
-        == path::mailbox);
+  caf::actor sender;
+  const auto send = [&](auto replies) {
+    sender = other.get().spawn(querying(lobby.shard(0), count, replies));
+  };
+  CHECK(path_when_idle(send) == path::mailbox);
+  // The shard must not refer to that actor when its actor system ends.
+  const auto* const block = caf::actor_cast<caf::actor_control_block*>(sender);
+  REQUIRE(eventually([&] { return block->strong_refs == 1; }));
 }
 
 TEST_CASE_METHOD(small_rooms, "a query takes the mailbox unless its sender's thread delivers it") {
