@@ -12,4 +12,5 @@ if(ROLLCALL_FIRST_TYPE_ID)
   target_compile_definitions(rollcall_base PUBLIC ROLLCALL_FIRST_TYPE_ID=${ROLLCALL_FIRST_TYPE_ID})
 endif()
 rollcall_target(rollcall_base)
+rollcall_hot(rollcall_base)
 rollcall_together(rollcall_base ALONE platform.cpp) # rollcall_portable_test replaces its object
