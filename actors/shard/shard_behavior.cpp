@@ -44,6 +44,17 @@ void report_missing_handler(const tracker_state& home, const subscriber& who) {
 
 } // namespace
 
+/// Returns the time that it has counted.
+std::chrono::microseconds shard::count_busy_since(std::chrono::microseconds began) noexcept {
+  const auto elapsed = std::max(steady_now_us() - began, std::chrono::microseconds{0});
+  const auto us = static_cast<std::uint64_t>(elapsed.count());
+  const auto bucket = static_cast<std::size_t>(std::bit_width(us));
+  ++counters_.busy[std::min(bucket, counters_.busy.size() - 1)];
+  counters_.busy_sum_us += us;
+  counters_.longest_busy_us = std::max(counters_.longest_busy_us, us);
+  return elapsed;
+}
+
 /// Exists while the shard handles a message, and adds that time to `tracker_stats::busy`.
 class shard::message_scope {
 public:
@@ -61,13 +72,7 @@ public:
   }
   ~message_scope() noexcept(false) {
     if (std::uncaught_exceptions() == exceptions_) self_.finish(start_);
-    const auto elapsed = std::max(steady_now_us() - start_, std::chrono::microseconds{0});
-    self_.shedder_.count_time(kind_, elapsed - ending_batch_);
-    const auto us = static_cast<std::uint64_t>(elapsed.count());
-    const auto bucket = static_cast<std::size_t>(std::bit_width(us));
-    ++counters_.busy[std::min(bucket, counters_.busy.size() - 1)];
-    counters_.busy_sum_us += us;
-    counters_.longest_busy_us = std::max(counters_.longest_busy_us, us);
+    self_.shedder_.count_time(kind_, self_.count_busy_since(start_) - ending_batch_);
   }
   message_scope(const message_scope&) = delete;
   message_scope& operator=(const message_scope&) = delete;
@@ -76,7 +81,6 @@ private:
   shard& self_;
   work_kind kind_;
   int exceptions_ = std::uncaught_exceptions();
-  tracker_stats& counters_ = self_.counters_;
   std::chrono::microseconds ending_batch_{0};
   std::chrono::microseconds start_ = steady_now_us();
 };
@@ -147,6 +151,11 @@ shard::behavior_type shard::make_behavior() {
   return behavior_for(operations::published);
 }
 
+caf::resumable::resume_result shard::resume(compat::executor* others, std::size_t most) {
+  const auto lock = idle_queries_.lock_for_shard();
+  return on_own_threads::resume(others, most);
+}
+
 void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) {
   const auto kind = kind_of(message);
   if (at && counts_running_time(std::get<timer_fired>(message.what).which)) at = to_steady(*at);
@@ -200,6 +209,8 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
   }
   const auto* const row = find_row(content);
   if (row != nullptr && row->is_ask && !getf(is_terminated_flag)) ask_times_.add(*element);
+  if (row != nullptr && row->is_readers_query && idle_queries_.try_answer(*element))
+    return compat::enqueued(true);
   const auto kind = row != nullptr ? row->kind : work_kind::query;
   // The frequent messages need none of the checks of the bypass.
   if (kind == work_kind::query && bypass_.take(element, *this)) return compat::enqueued(true);

@@ -17,3 +17,16 @@ class scheduler_job : public caf::ref_counted, public caf::resumable {
 };
 
 } // namespace rollcall::cluster
+
+namespace rollcall::compat {
+
+/// Queues the job as a message from that worker would. Requires that this thread is that worker.
+inline void execute_next(executor& worker, caf::resumable* job) {
+#if ROLLCALL_CAF_0
+  worker.exec_later(job);
+#else
+  worker.delay(job);
+#endif
+}
+
+} // namespace rollcall::compat

@@ -21,17 +21,11 @@ public:
   }
 
   resume_result resume(compat::executor* worker, std::size_t /*max_throughput*/) override {
-    for (auto* actor : std::exchange(actors_, {})) schedule(*worker, actor);
+    for (auto* actor : std::exchange(actors_, {})) compat::execute_next(*worker, actor);
     return done;
   }
 
 private:
-#if ROLLCALL_CAF_0
-  static void schedule(compat::executor& worker, caf::resumable* x) { worker.exec_later(x); }
-#else
-  static void schedule(compat::executor& worker, caf::resumable* x) { worker.delay(x); }
-#endif
-
   std::vector<caf::resumable*> actors_;
 };
 
