@@ -22,7 +22,7 @@ SUITES = {
     "cluster/mesh/": "cluster",
     "cluster/runtime/": "actors net virtual schedules",
     "cluster/caf/": "net actors virtual virtual_runs",
-    "actors/": "actors upstream_actors virtual virtual_runs schedules",
+    "actors/": "actors upstream_actors virtual virtual_runs schedules idle_queries",
     "apps/json/": "json",
     "apps/gateway/": "gateway gateway_sockets gateway_sim gateway_channels",
     "apps/gateway/api/": "gateway_http gateway_rest gateway_access gateway_backend gateway_changes gateway_leases",

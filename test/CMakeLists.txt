@@ -190,6 +190,9 @@ if(ROLLCALL_WITH_CAF)
   rollcall_together(test_actors GROUPS shard "^actors/(shard|state|node|service)/") # halves of a similar size, which end together
   add_test(NAME actors_unread_options COMMAND test_actors "[unread-options]")
   add_subdirectory(actors/schedules)
+  rollcall_test(idle_queries ACTORS FOLDERS actors/shard/idle LIBS rollcall_virtual rollcall_relay)
+  set_tests_properties(idle_queries PROPERTIES LABELS threads)
+  add_dependencies(thread_tests test_idle_queries)
   rollcall_test(virtual ACTORS FOLDERS system/virtual LIBS rollcall_virtual rollcall_sim_lib
                 ALONE system/virtual/simulation_handler.test.cpp)
   set_tests_properties(virtual PROPERTIES LABELS compute)

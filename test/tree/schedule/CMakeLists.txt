@@ -19,7 +19,7 @@ rollcall_programs(installed_targets
 # real-time suites run. A test that needs another program must have the label full or extended.
 rollcall_programs(default_real_time_tests
   rollcall_demo rollcall_program gateway_application rollcall_faults
-  test_actors test_net test_process test_guarantees
+  test_actors test_idle_queries test_net test_process test_guarantees
   example_readme)
 rollcall_programs(default_tests
   default_real_time_tests installed_targets test_crdt test_protocols test_virtual)
