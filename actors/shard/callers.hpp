@@ -23,6 +23,7 @@ struct thread_caller {
   cluster::instant sent;
   std::uint64_t sender = 0;   ///< The actor whose message has been turned into this call.
   bool has_no_sender = false; ///< It stands for an anonymous message.
+  std::uint64_t author = 0;   ///< See `held_calls::call`.
 
   std::uint64_t sender_id() const { return sender; }
   bool blocks() const { return receipt.result().is_awaited(); }

@@ -28,6 +28,7 @@ bool held_calls::needs_peers(const call& one) const noexcept {
 
 bool held_calls::must_wait(const call& one) const {
   if (needs_peers(one) || has_sent(one.sender, one.topic)) return true;
+  if (one.author != 0 && has_sent(one.author, one.topic)) return true;
   // Syncs share their requests, so a sync may stand for any sender.
   if (one.what == kind::sync) return has_changes_ || !topics_with_messages_.empty();
   // A message does not name its author, so any leave or update in its topic may be the author's.
@@ -53,6 +54,7 @@ void held_calls::insert(entry added) {
   // An ask to a topic may wait for a day, and nothing else may wait that long.
   if (!one.blocks_sender && one.what != kind::topic_ask) {
     senders_.emplace(one.sender, one.topic);
+    if (one.author != 0) senders_.emplace(one.author, one.topic);
     if (one.what == kind::dispatch || one.what == kind::local_dispatch || one.what == kind::ask)
       topics_with_messages_.insert(one.topic);
     has_changes_ |= one.what == kind::track || one.what == kind::change;

@@ -9,7 +9,7 @@
 //   change        behind any held message of its topic         takes place
 //   sync          behind any held message, track or change     takes place
 //
-// Besides, no call overtakes a held call of its sender in its topic.
+// Besides, no call overtakes a held call of its sender or its author in its topic.
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
@@ -69,6 +69,7 @@ public:
     bool blocks_sender = false;         ///< Nothing that follows can be from the same thread.
     millis timeout_at = millis::max();  ///< That of an ask.
     std::size_t bytes = 0;              ///< The size of the message.
+    std::uint64_t author = 0; ///< The actor that has called a function, if there is no sender.
     std::function<void(verdict)> resume{};
   };
   struct released {

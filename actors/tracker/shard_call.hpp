@@ -25,8 +25,11 @@ struct shard_call {
 /// `timed_out`: as after a timeout, the caller cannot know whether the operation took place. A
 /// track counts as any other change, since its reply cannot wait for a batch of tracks.
 template <class Reply, class Message>
-shard_call make_shard_call(Message&& operation, const std::shared_ptr<call_result<Reply>>& result,
+shard_call make_shard_call(const tracker_state& home, Message&& operation,
+                           const std::shared_ptr<call_result<Reply>>& result,
                            std::uint64_t sender = 0) {
+  const bool is_function = sender == 0 && home.ended() == errc::none; // The system still exists.
+  const auto author = is_function ? home.system().logger().thread_local_aid() : 0;
   constexpr auto row = row_of<std::remove_cvref_t<Message>>;
   std::function<bool(idle_queries&)> try_answer;
   if constexpr (idle_query<std::remove_cvref_t<Message>>)
@@ -36,7 +39,9 @@ shard_call make_shard_call(Message&& operation, const std::shared_ptr<call_resul
   return {[message = std::forward<Message>(operation),
            caller = thread_caller<Reply>{{result, errc::timed_out},
                                          row.is_ask ? steady_now() : millis{0},
-                                         sender}](const expected<shard*>& receiver) {
+                                         sender,
+                                         false,
+                                         author}](const expected<shard*>& receiver) {
             auto& progress = caller.receipt.result();
             if (!receiver) return progress.fail(receiver.error());
             if (!progress.begins()) return;

@@ -113,6 +113,18 @@ TEST_CASE_METHOD(newcomer, "calls that need no peers do not wait behind the quer
   CHECK(elapsed() == 0s);
 }
 
+TEST_CASE_METHOD(newcomer, "an actor's call of a function does not overtake its held message") {
+  start_first();
+  spawn("a", [this](actor* self) -> caf::behavior {
+    send_request(self, lobby, count_msg{"room"}).then([](const count_reply& /*held*/) {});
+    send_request(self, lobby, untrack_actor_msg{self->address()}).then([] {});
+    CHECK(lobby.async(track_msg{self->address(), "room", "ada"}, [](const auto& /*reply*/) {}));
+    return {[](int /*nothing*/) {}};
+  });
+  net.advance(6s);
+  CHECK(lobby.count("room") == 1);
+}
+
 TEST_CASE_METHOD(newcomer, "a node without seeds waits for nothing") {
   change = [](cluster_options& given) { given.seeds.clear(); };
   start_first();
