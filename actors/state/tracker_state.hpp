@@ -6,13 +6,13 @@
 #pragma once
 
 #include "actors/messages/call.hpp"
-#include "actors/state/async_calls.hpp"
+#include "actors/callbacks/async_calls.hpp"
 #include "actors/state/journal.hpp"
 #include "actors/state/known_readiness.hpp"
 #include "actors/state/selection_warnings.hpp"
 #include "actors/state/shard_directory.hpp"
 #include "actors/lifecycle/actor_work.hpp"
-#include "actors/subscriptions/callback_workers.hpp"
+#include "actors/callbacks/callback_workers.hpp"
 #include "actors/subscriptions/observers.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
 #include "base/instant.hpp"

@@ -2,7 +2,7 @@
 #include "actors/messages/call.hpp"
 #include "actors/messages/early_caller.hpp"
 #include "actors/callbacks/notices.hpp"
-#include "actors/subscriptions/callback_workers.hpp"
+#include "actors/callbacks/callback_workers.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
 #include "cluster/runtime/end_reason.hpp"
 #include "cluster/runtime/own_threads.hpp"

@@ -1,5 +1,5 @@
 // Operations that do not block: from actors, and with a callback or a future from other code.
-#include "actors/state/async_calls.hpp"
+#include "actors/callbacks/async_calls.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

@@ -1,4 +1,4 @@
-#include "actors/state/async_calls.hpp"
+#include "actors/callbacks/async_calls.hpp"
 
 #include "actors/callbacks/callbacks.hpp"
 #include "actors/callbacks/notices.hpp"

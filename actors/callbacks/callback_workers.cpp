@@ -1,4 +1,4 @@
-#include "actors/subscriptions/callback_workers.hpp"
+#include "actors/callbacks/callback_workers.hpp"
 
 namespace rollcall::actors {
 
