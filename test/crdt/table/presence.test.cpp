@@ -253,7 +253,8 @@ TEST_CASE("iterators can be copied and walked again") {
   CHECK(++j == i);
   CHECK(std::distance(list.begin(), list.end()) == 5);
   CHECK(list.begin() != list.end());
-  CHECK(presence_list{}.begin() == presence_list{}.end());
+  const presence_list empty;
+  CHECK(empty.begin() == empty.end());
   auto moved = std::move(list);
   CHECK(f.keys(moved) == "a b b b c ");
   list = moved;
