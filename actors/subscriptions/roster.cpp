@@ -200,10 +200,9 @@ private:
     // The queue runs no function after it has destroyed this object.
     refetch_later(roster_->tracker.as_actor(), link_, [this] {
       awaits_refetch_ = false;
-      for (bool has_succeeded = true; has_succeeded && !unfetched_.empty() && !stopped();) {
+      for (bool continues = true; continues && !unfetched_.empty() && !stopped();) {
         const auto [net, undone] = unfetched_.begin_attempt();
-        has_succeeded = report(net, undone);
-        unfetched_.end_attempt(has_succeeded);
+        continues = unfetched_.end_attempt(report(net, undone));
       }
       await_refetch();
     });

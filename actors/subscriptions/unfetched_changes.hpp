@@ -1,7 +1,8 @@
 // The changes that a roster holds back, because its `fetch` has thrown for them.
 //
 // A presence that joins and leaves meanwhile takes no memory, unless a list may have shown it.
-// Each failure halves the next attempt, so a key that always fails holds up no other key.
+// Each failure halves the next attempt, and a key that has failed alone is tried after all others.
+// So keys that always fail hold up no other key.
 //
 // Pure: no CAF, no clock. Thread-safety: none.
 #pragma once
@@ -28,7 +29,7 @@ class unfetched_changes {
 public:
   using is_listed = std::function<bool(const ref&)>;
 
-  bool empty() const noexcept { return keys_.empty(); }
+  bool empty() const noexcept { return keys_.empty() && failed_alone_.empty(); }
 
   /// Holds back changes of keys that have none here.
   void add(const roster_changes&);
@@ -39,7 +40,8 @@ public:
   /// Returns the changes to try next. Requires that there are some, and that the next call is
   /// `end_attempt`.
   roster_changes begin_attempt();
-  void end_attempt(bool has_succeeded);
+  /// Returns false if the next attempt must wait, because `fetch` seems to fail for every key.
+  bool end_attempt(bool has_succeeded);
 
 private:
   struct change {
@@ -48,11 +50,17 @@ private:
     bool is_present = false;
   };
   using place = std::pair<std::string, std::string>; ///< The topic, and the key.
+  using key_map = std::map<place, std::map<ref, change>>;
 
-  std::map<place, std::map<ref, change>> keys_;
+  key_map& holder_of(const place& key) { return keys_.contains(key) ? keys_ : failed_alone_; }
+  key_map& keys_to_try() { return keys_.empty() ? failed_alone_ : keys_; }
+
+  key_map keys_;
+  key_map failed_alone_;
   place next_;                      ///< Where the next attempt begins.
   std::size_t max_keys_ = SIZE_MAX; ///< The limit of the next attempt.
   std::size_t attempted_keys_ = 0;
+  bool fetch_works_ = false; ///< It has succeeded since a key last failed alone.
 };
 
 } // namespace rollcall::actors

@@ -145,14 +145,15 @@ TEST_CASE("a subscriber without a handler is logged, and keeps its credit") {
 struct database : roster_handler {
   roster_entries fetch(const std::string& /*topic*/, roster_entries all) override {
     ++calls;
-    if (is_down || all.contains(broken_key)) throw std::runtime_error{"no database"};
+    const auto is_broken = [this](const auto& entry) { return broken_keys.contains(entry.first); };
+    if (is_down || std::ranges::any_of(all, is_broken)) throw std::runtime_error{"no database"};
     std::erase_if(all, [](const auto& entry) { return entry.first.starts_with("_"); });
     for (auto& [key, entry] : all) entry.extra = {{"name", key}};
     return all;
   }
 
   bool is_down = false;
-  std::string broken_key;
+  std::set<std::string> broken_keys;
   int calls = 0;
 };
 
@@ -180,7 +181,7 @@ TEST_CASE_METHOD(roster_room, "a roster passes nothing on until its fetch succee
   CHECK_THROWS_WITH(people->get_by_key("room", "_spy"), "no database");
   users->calls = 0;
   net.advance(5s);
-  CHECK(users->calls <= 10);
+  CHECK(users->calls <= 11); // It tries twice a second, and halves its three keys once.
   CHECK(heard == strings{"+ada"});
   CHECK(log.count("callback_failed", "no database") != 0);
   users->is_down = false;
@@ -193,7 +194,7 @@ TEST_CASE_METHOD(roster_room, "a roster passes nothing on until its fetch succee
 }
 
 TEST_CASE_METHOD(roster_room, "a key whose fetch always throws holds up no other key") {
-  users->broken_key = "42";
+  users->broken_keys = {"42"};
   strings keys;
   for (int i = 0; i < 100; ++i) keys.push_back(std::to_string(i));
   REQUIRE(lobby.track_many(user, "room", keys));
@@ -201,9 +202,25 @@ TEST_CASE_METHOD(roster_room, "a key whose fetch always throws holds up no other
   CHECK(heard.size() == 99);
   enter("ada");
   CHECK(heard.back() == "+ada");
-  users->broken_key.clear();
+  users->broken_keys.clear();
   net.advance(1s);
   CHECK(heard.back() == "+42");
+}
+
+TEST_CASE_METHOD(roster_room, "many keys whose fetch always throws do not delay the others") {
+  strings keys;
+  for (int i = 1000; i < 1400; ++i) keys.push_back(std::to_string(i));
+  for (std::size_t i = 7; i < keys.size(); i += 20) users->broken_keys.insert(keys[i]);
+  REQUIRE(lobby.track_many(user, "room", keys));
+  net.advance(1s);
+  CHECK(heard.size() == 380);
+  users->broken_keys.insert("bob");
+  REQUIRE(lobby.track_many(user, "room", {"ada", "bob", "eve"}));
+  net.advance(1s);
+  CHECK(heard.size() == 382);
+  users->calls = 0;
+  net.advance(5s);
+  CHECK(users->calls <= 10);
 }
 
 TEST_CASE("a roster's views become right, whenever its fetch has thrown") {
