@@ -18,9 +18,8 @@ public:
   const std::shared_ptr<bool> lifetime = std::make_shared<bool>();
 };
 
-/// The queries of one actor in one thread, with none of another actor in between.
+/// The queries of one worker. Several actors may keep it by waking each other.
 struct query_streak {
-  caf::actor_id actor = 0;
   unsigned since_probe = 0;
   std::chrono::steady_clock::time_point probed{};
   std::weak_ptr<bool> probe{};
@@ -35,7 +34,6 @@ bool must_yield(caf::scheduled_actor& actor) noexcept {
   constexpr std::chrono::microseconds time_slice{500};
   if (actor.getf(caf::abstract_actor::is_detached_flag) || actor.context() == nullptr) return false;
   thread_local query_streak streak;
-  if (streak.actor != actor.id()) streak = {actor.id()};
   const bool is_probing = !streak.probe.expired();
   if (!is_probing && ++streak.since_probe < min_queries_per_probe) return false;
   const auto now = std::chrono::steady_clock::now();
@@ -43,7 +41,7 @@ bool must_yield(caf::scheduled_actor& actor) noexcept {
   if (is_probing) return true;
   try {
     auto probe = std::make_unique<worker_probe>();
-    streak = {actor.id(), 0, now, probe->lifetime};
+    streak = {0, now, probe->lifetime};
     compat::execute_next(*actor.context(), probe.release());
     return false;
   } catch (const std::bad_alloc&) {

@@ -8,9 +8,9 @@
 
 namespace rollcall::actors {
 
-/// Call it for each query of the actor that this thread executes. Returns true if the actor has
-/// queried for a while, and its worker has run nothing else. Its queries must then take the
-/// mailbox, so that it waits. One such query is not enough, since the shard may reply before it
+/// Call it for each query of the actor that this thread executes. Returns true if this worker has
+/// queried for a while, and has not returned to its older jobs. The actor's queries must then take
+/// the mailbox, so that it waits. One such query is not enough, since the shard may reply before it
 /// waits.
 bool must_yield(caf::scheduled_actor&) noexcept;
 

@@ -254,17 +254,35 @@ void query_until(const std::atomic<bool>& is_over, witness<>* self, const tracke
   });
 }
 
-TEST_CASE("an actor that queries in a loop does not keep the only worker") {
+/// Each query has a new actor, which CAF runs before those that are waiting.
+void relay_until(const std::atomic<bool>& is_over, witness<>* self, const tracker& lobby) {
+  if (is_over) return;
+  const auto next = [&is_over, lobby, count = self->on_response](witness<>* successor) {
+    successor->on_response = count;
+    relay_until(is_over, successor, lobby);
+  };
+  while_sending([&] {
+    send_request(self, lobby, count_msg{"room"}, patience).then([self, next](const count_reply&) {
+      self->spawn(next);
+    });
+  });
+}
+
+TEST_CASE("actors that query in a loop do not keep the only worker") {
+  const auto loop = GENERATE(&query_until, &relay_until);
   std::atomic<bool> is_over{false};
   std::atomic<int> turns{0};
   reply_counts replies;
   config settings;
   compat::set_config(settings, compat::config_key("scheduler.max-threads"), 1);
+#if ROLLCALL_CAF_0
+  settings.set("scheduler.policy", caf::atom("stealing")); // It is the default of CAF 1.x.
+#endif
   caf::actor_system system{settings};
   const scoped_tracker lobby{start_tracker(system, {}, undisturbed()).value()};
-  const auto looping = system.spawn([&](witness<>* self) {
+  system.spawn([&](witness<>* self) {
     self->on_response = [&] { replies.add(); };
-    query_until(is_over, self, *lobby);
+    loop(is_over, self, *lobby);
   });
   for (int i = 1; i <= 20 && turns == i - 1; ++i) {
     // A streak of that many replies shows that the actor has the worker.
@@ -274,7 +292,6 @@ TEST_CASE("an actor that queries in a loop does not keep the only worker") {
     CHECK(eventually([&] { return turns == i; }));
   }
   is_over = true;
-  static_cast<void>(exit_reason_of(looping));
 }
 
 } // namespace
