@@ -7,6 +7,7 @@ defmodule Calls do
   alias Phoenix.Tracker
 
   @meta %{name: "ada", status: "online"}
+  @sizes [20, 1000, 10_000]
   @writable 10
 
   def init(state), do: {:ok, state}
@@ -33,10 +34,15 @@ defmodule Calls do
     read(Tracker.get_by_key(:lobby, topic, key))
   end
 
-  defp call("track", {topic, _}, id, n) when rem(n, 2) == 0,
-    do: {:ok, _} = Tracker.track(:lobby, self(), topic, id, @meta)
+  # The owner has another presence. So it keeps its link, as it keeps its monitor in rollcall.
+  defp call("track", {topic, _}, id, n) do
+    {_, members} = :persistent_term.get(List.last(@sizes))
+    {{pid, _}, key} = {elem(members, id), "caller#{id}"}
 
-  defp call("track", {topic, _}, id, _), do: :ok = Tracker.untrack(:lobby, self(), topic, id)
+    if rem(n, 2) == 0,
+      do: {:ok, _} = Tracker.track(:lobby, pid, topic, key, @meta),
+      else: :ok = Tracker.untrack(:lobby, pid, topic, key)
+  end
 
   defp call("update", {topic, members}, id, n) do
     {pid, key} = elem(members, rem(id + n, @writable))
@@ -81,12 +87,11 @@ defmodule Calls do
     {:ok, _} = Phoenix.PubSub.Application.start(:normal, [])
     {:ok, _} = Supervisor.start_link([{Phoenix.PubSub, name: :bus}], strategy: :one_for_one)
     {:ok, _} = Tracker.start_link(__MODULE__, nil, name: :lobby, pubsub_server: :bus)
-    sizes = [20, 1000, 10_000]
-    Enum.each(sizes, &fill/1)
+    Enum.each(@sizes, &fill/1)
     # Reads are slower while a delta waits for its broadcast. So they wait for it, and precede the changes.
     Process.sleep(2000)
 
-    for operation <- ~w(list get_by_key list_changing track update), size <- sizes, callers <- [1, 64] do
+    for operation <- ~w(list get_by_key list_changing track update), size <- @sizes, callers <- [1, 64] do
       name = "#{operation}/phoenix/#{callers}/#{size}"
 
       if name =~ ~r/^(#{rows})$/,
