@@ -230,12 +230,14 @@ void tracker_request::await_first_states(const reply_to<void>& reply) const {
 
 void tracker_request::stop(bool permdown, const reply_to<void>& reply) const {
   const auto how = permdown ? stop_order::kind::permdown : stop_order::kind::graceful;
-  home_->stop({how}, caf::actor_cast<caf::actor_addr>(sender_.get()));
   // The actor exits after the callbacks, so none of them may wait for that, nor may `async`.
   const bool follows_callbacks = sender_ && !callback_gate::this_thread_is_in_call();
-  (follows_callbacks ? home_->down() : home_->closed()).wait([reply](const caf::error& /*why*/) {
-    reply({});
-  });
+  const auto done = [reply](const caf::error& /*why*/) { reply({}); };
+  // CAF runs the latest monitor first, so the reply precedes a message that would end its receiver.
+  const auto actor = follows_callbacks ? home_->supervisor() : shard_actor{};
+  if (actor) actor->attach_functor(done);
+  home_->stop({how}, caf::actor_cast<caf::actor_addr>(sender_.get()));
+  if (!actor) (follows_callbacks ? home_->down() : home_->closed()).wait(done);
 }
 
 // -- messages -------------------------------------------------------------------------

@@ -1,5 +1,7 @@
 // All ways to stop a tracker have the same effects.
 #include "cluster/runtime/caf_system.hpp"
+#include "rollcall/request.hpp"
+#include "rollcall/service.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>
@@ -89,6 +91,21 @@ TEST_CASE("each way to stop reports its end after a running callback has returne
   go.set_value();
   CHECK(is_in_order.get());
   CHECK(notices.count("slow_end") == 0);
+}
+
+TEST_CASE("a follower gets the reply to its stop_msg before it exits with the tracker") {
+  std::atomic<bool> has_reply{false};
+  test_system system;
+  const auto lobby = system.started(patient(1));
+  const auto follower = system.get().spawn([&](caf::event_based_actor* self) -> caf::behavior {
+    rollcall::follow(self, lobby, rollcall::on_all());
+    rollcall::send_request(self, lobby, rollcall::stop_msg{}, patience).then([&] {
+      has_reply = true;
+    });
+    return {[](const rollcall::diff_msg& /*diff*/) {}};
+  });
+  CHECK(rollcall::code_of(exit_reason_of(follower)) == errc::shutting_down);
+  CHECK(has_reply);
 }
 
 TEST_CASE("a stop that a callback asks for does not wait for that callback") {
