@@ -21,6 +21,9 @@ class lease_desk {
 public:
   lease_desk(context&, relay&, const recent_removals&, successor_watch&);
 
+  /// See `lease_table`.
+  void set_grace_after_freeze(millis grace) noexcept { table_.set_grace_after_freeze(grace); }
+
   /// `POST /api/topics/{topic}/presences`
   void create(const std::string& topic, std::string_view body, const grant& rights,
               const respond& to) {

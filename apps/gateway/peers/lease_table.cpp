@@ -46,7 +46,26 @@ lease_table::record& lease_table::remember(const std::string& name, millis time_
   auto& x = at->second;
   if (is_new) x.created = context_.env.now();
   x.expiry.set(context_.env.now() + time_left, [this, name] { on_expiry(std::string{name}); });
+  x.real_expiry = context_.real_now() + time_left;
+  watch_freezes();
   return x;
+}
+
+void lease_table::watch_freezes() {
+  if (!grace_after_freeze_ || records_.empty() || freeze_timer_.pending()) return;
+  freeze_timer_.set(context_.real_now() + std::chrono::seconds{1},
+                    [this, frozen = context_.env.frozen_time()] {
+                      watch_freezes();
+                      if (context_.env.frozen_time() != frozen) shorten_expired();
+                    });
+}
+
+void lease_table::shorten_expired() {
+  const auto latest = context_.env.now() + *grace_after_freeze_;
+  const auto real_now = context_.real_now();
+  for (auto& [name, x] : records_)
+    if (x.is_held() && x.real_expiry <= real_now && x.expiry.due() > latest)
+      x.expiry.set(latest, [this, name = name] { on_expiry(name); });
 }
 
 void lease_table::assign_to_user(const std::string& name) {

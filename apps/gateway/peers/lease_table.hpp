@@ -46,6 +46,7 @@ public:
     bool of_service = false;            ///< a token with neither a subject nor `backend` made it
     std::set<std::string> came_through; ///< tells a repeated handover from a later one
     std::uint64_t generation = 0;       ///< 0 while no other gateway can have a copy
+    instant real_expiry{};              ///< `expiry` leaves out freezes, and this does not
     timer expiry;
   };
   struct request {
@@ -66,6 +67,10 @@ public:
 
   lease_table(context& c, const relay& others, observers handover)
       : context_(c), others_(others), handover_(std::move(handover)) {}
+
+  /// The tracker keeps a lease for this long after a freeze in which it has expired. Its record
+  /// must end then, too, or a handover would bring the lease back. Call it before the first lease.
+  void set_grace_after_freeze(millis grace) noexcept { grace_after_freeze_ = grace; }
 
   void create(const std::string& topic, std::string_view body, const grant&, const respond&);
   void serve(const request&, const local_result&);
@@ -108,6 +113,8 @@ private:
   };
 
   void on_expiry(const std::string& name);
+  void watch_freezes();
+  void shorten_expired();
   /// Returns the names of the leases that this user has made.
   std::vector<std::string> leases_of(const std::string& key) const;
   /// Ends the lease if it is in that topic, if any, and was made by then.
@@ -123,6 +130,8 @@ private:
   std::set<std::string> handed_over_;
   std::set<std::pair<std::string, std::string>> user_leases_, service_leases_; ///< key and name
   std::multimap<std::string, creation> creations_;                             ///< by key
+  std::optional<millis> grace_after_freeze_;
+  timer freeze_timer_{context_.real_timers};
 };
 
 } // namespace rollcall::gateway

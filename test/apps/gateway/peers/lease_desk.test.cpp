@@ -49,6 +49,26 @@ TEST_CASE("leases: a user has a share, and the backend can end the leases that a
   CHECK(a.untracks == 3);
 }
 
+TEST_CASE("leases: one that has expired during a freeze is not handed over after the grace") {
+  const auto [freeze, wait, is_handed_over] = GENERATE(table<millis, millis, bool>({
+      {2h, 7s, true},
+      {2h, 9s, false},
+      {50min, 20min, true},
+  }));
+  host a{'a'}, b{'b'};
+  a.logic->leases->set_grace_after_freeze(8s);
+  a.meet(b);
+  b.meet(a);
+  lease_clients x;
+  x.create(a, "eve", "room");
+  x.finish(a);
+  a.freeze(freeze);
+  a.advance(wait);
+  a.logic->retire(true);
+  a.deliver_to(b);
+  CHECK(b.unanswered.size() == (is_handed_over ? 1 : 0));
+}
+
 TEST_CASE("leases: a lease keeps its user in a handover, and its loss is logged") {
   host a{'a'}, b{'b'};
   a.meet(b);
