@@ -208,10 +208,11 @@ public:
         });
   }
 
-  /// Without an answer, which would only wake this actor.
+  /// Without an answer, which would only wake this actor. An anonymous message could be held until
+  /// the tracker is ready, and this actor's later requests would overtake it.
   template <class Message>
   void tell(std::string_view topic, Message x) {
-    if (const auto shard = home_->tracker.shard_for(topic)) compat::anon_send(shard, std::move(x));
+    if (const auto shard = home_->tracker.shard_for(topic)) compat::send(this, shard, std::move(x));
   }
 
   const std::shared_ptr<hub::shared>& home() const { return home_; }

@@ -182,6 +182,9 @@ int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): the test
       if (text(x["op"]) == "catch_signals") rollcall::catch_shutdown_signals();
       if (text(x["op"]) == "drain_at_signal") why = drain_at_signal(&*users, server);
       if (text(x["op"]) == "stop") server.stop();
+      if (text(x["op"]) == "dispatch")
+        static_cast<void>(
+            (*users).async(rollcall::dispatch_msg{text(x["topic"]), caf::make_message(0)}).get());
       if (text(x["op"]) == "disconnect") why = server.disconnect(text(x["key"]));
       if (text(x["op"]) == "broadcast")
         why = server.broadcast(text(x["topic"]), text(x["event"]), meta{x["payload"].to_value()});

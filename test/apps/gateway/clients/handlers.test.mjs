@@ -5,7 +5,7 @@ import { get } from "node:http"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { EventSource } from "eventsource"
 import { application } from "./application.mjs"
-import { WebSocket, connect, join, member, metas, named, patience, push, raw, token, until } from "./harness.mjs"
+import { Program, WebSocket, connect, join, member, metas, named, patience, push, raw, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
@@ -260,4 +260,20 @@ test("the joins in a count have their profiles", async t => {
     await tab(t, a, "room", { key: "guest" + ++guests })
     return JSON.stringify(named(ada, "presence_count")).includes('"name":"known"')
   }, "a profile")
+})
+
+test("a user can leave and return while a dispatch waits for readiness", async t => {
+  const stranger = await Program.start(["--name", "n", "--tracker", "jobs"], { command: "node" })
+  const a = await application(["--name", "a", "--seed", stranger.ready.listen], { departed() {} })
+  t.after(() => Promise.all([a.kill(), stranger.kill()]))
+  const ada = await raw(a)
+  ada.say("1", "1", "room", "phx_join", { key: "ada" })
+  await ada.reply("1")
+  const dispatched = a.ask("dispatch", { topic: "room" })
+  await a.ask("throw", { on: false })
+  ada.say("1", "2", "room", "phx_leave", {})
+  await until(() => a.calls.departed.length === 1, "her leave")
+  ada.say("3", "3", "room", "phx_join", { key: "ada" })
+  assert.deepEqual((await ada.reply("3"))[4].status, "ok")
+  await dispatched
 })
