@@ -478,7 +478,9 @@ private:
     // After an empty read CAF waits until the socket is readable. So a second empty read in a row
     // means that a part of a TLS record has arrived.
     const bool partial_record = std::exchange(was_drained_, drained) && drained && tls_ != nullptr;
-    const bool must_wait = partial_record || (drained && check_.direct() > 0);
+    // The check reads a small message as a whole, and a keepalive may be behind thousands of them.
+    const bool is_within_message = check_.direct() > 0 || check_.wanted() != basp_header_size;
+    const bool must_wait = partial_record || (drained && is_within_message);
     if (!must_wait && !arrivals_.is_waiting()) return;
     const auto now =
         std::chrono::duration_cast<instant>(std::chrono::steady_clock::now().time_since_epoch());

@@ -2,18 +2,24 @@
 // has the other cases.
 #include "rollcall/rollcall.hpp"
 #include "test/catch.hpp"
+#include "test/system/process/relay.hpp"
 
 #include <atomic>
 #include <memory>
 #include <string>
 #include <thread>
 
+namespace bursts {
+namespace {
+
+using namespace std::chrono_literals;
+
+bool eventually(const auto& holds) {
+  for (int i = 0; i < 6000 && !holds(); ++i) std::this_thread::sleep_for(10ms);
+  return holds();
+}
+
 TEST_CASE("a burst to a resolved actor keeps the link, and each message arrives or is counted") {
-  using namespace std::chrono_literals;
-  const auto eventually = [](const auto& holds) {
-    for (int i = 0; i < 6000 && !holds(); ++i) std::this_thread::sleep_for(10ms);
-    return holds();
-  };
   rollcall::config config_a;
   rollcall::config config_b;
   caf::actor_system system_a{config_a};
@@ -45,3 +51,33 @@ TEST_CASE("a burst to a resolved actor keeps the link, and each message arrives 
   caf::anon_send_exit(sink, caf::exit_reason::user_shutdown);
   CHECK((a.stop() && b.stop() && node_a.stop() && node_b.stop()));
 }
+
+TEST_CASE("a burst of small messages keeps a slow link, although it delays the keepalives") {
+  rollcall::config config_a;
+  rollcall::config config_b;
+  caf::actor_system system_a{config_a};
+  caf::actor_system system_b{config_b};
+  const rollcall::scoped_node node_a{
+      *rollcall::start_cluster(system_a, {.node_name = "a", .timeouts = {.silence = 2min}})};
+  const auto port = std::stoi(node_a->listen().substr(node_a->listen().rfind(':') + 1));
+  const rollcall::test::relay line{static_cast<std::uint16_t>(port), {.bytes_per_second = 100'000}};
+  const rollcall::scoped_node node_b{
+      *rollcall::start_cluster(system_b, {.node_name = "b", .seeds = {line.address()}})};
+  const auto a = *rollcall::start_tracker(system_a, {}, {}, *node_a);
+  const auto b = *rollcall::start_tracker(system_b, {}, {}, *node_b);
+  const auto received = std::make_shared<std::atomic<int>>();
+  const auto sink = system_b.spawn(
+      [received] { return caf::behavior{[received](const std::string&) { ++*received; }}; });
+  REQUIRE(b.track(sink, "sinks", "one"));
+  REQUIRE(eventually([&] { return a.count("sinks") == 1; }));
+  const auto handle = caf::actor_cast<caf::actor>(*a.resolve(a.list("sinks").to_vector()[0].who));
+
+  constexpr int messages = 800; // They take over 7 s, and the timeout of the link is 5 s.
+  for (int i = 0; i < messages; ++i) rollcall::compat::anon_send(handle, std::string(900, 'x'));
+  CHECK(eventually([&] { return *received == messages || node_b->stats()->links_lost != 0; }));
+  CHECK(node_b->stats()->links_lost == 0);
+  caf::anon_send_exit(sink, caf::exit_reason::user_shutdown);
+}
+
+} // namespace
+} // namespace bursts
