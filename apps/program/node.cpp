@@ -1,5 +1,6 @@
 #include "program/node.hpp"
 
+#include "base/down_period.hpp"
 #include "cluster/mesh/address.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "json/writer.hpp"
@@ -208,6 +209,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
     static_cast<void>(node->stop());
     return start_failed(tracker.error());
   }
+  if (const auto why = describe_capped_grace(o.tracker); !why.empty())
+    log_line(log_level::warning, "warning", {{"why", why}});
   if (beside.start) {
     if (auto why = beside.start(system, *tracker, *node)) {
       static_cast<void>(tracker->stop());

@@ -114,6 +114,11 @@ TEST_CASE("an empty variable is like none, and never a yes") {
   CHECK_FALSE(mentions(served({"node"}).err, " warning "));
 }
 
+TEST_CASE("a down period that cuts the link grace short is a warning") {
+  CHECK(mentions(served({"node", "--link-grace", "60s", "--down-period", "30s"}).err,
+                 "shorten link_grace"));
+}
+
 TEST_CASE("what Kubernetes sets for a service called rollcall is a warning, as "
           "is a misspelt name") {
   const variables set{{"ROLLCALL_PORT", "tcp://10.0.0.1:4000"},
