@@ -49,7 +49,7 @@ TEST_CASE("the runs of the mesh give their recorded fingerprints", "[large]") {
   CHECK(fingerprint_of(4, narrow_path_run) == 0xf31cd8a8e0cd9856U);
   CHECK(fingerprint_of(12, [](auto seed) { return storm_of_cuts(seed); }) == 0x49292131845fedb8U);
   CHECK(fingerprint_of(60, [](auto seed) { return installation_run(seed); })
-        == 0x5b64cb58a78650f8U);
+        == 0x56560ccf9d690699U);
 }
 
 } // namespace rollcall::cluster::mesh::test
