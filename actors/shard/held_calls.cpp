@@ -59,6 +59,7 @@ void held_calls::insert(entry added) {
       topics_with_messages_.insert(one.topic);
     has_changes_ |= one.what == kind::track || one.what == kind::change;
   }
+  if (one.what == kind::dispatch) dispatched_bytes_ += one.bytes + one.topic.size();
   awaits_keys_ |= one.lacks.has_value();
   bytes_ += overhead_bytes + one.bytes + 3 * one.topic.size() + (one.lacks ? one.lacks->size() : 0);
   next_deadline_ = std::min(next_deadline_, added.deadline);

@@ -34,6 +34,9 @@ public:
   static_assert(detail::default_alone_after < max_wait);
   /// At this size, all waits end. It includes `overhead_bytes` for each call.
   static constexpr std::size_t max_bytes = std::size_t{64} << 20;
+  /// The same for dispatches alone. They leave all at once, and must fit into the backlog of a
+  /// link.
+  static constexpr std::size_t max_dispatched_bytes = limits{}.max_dispatch_backlog / 2;
   /// An estimate for a call with its function and its promise.
   static constexpr std::size_t overhead_bytes = 512;
 
@@ -99,7 +102,9 @@ public:
   std::optional<millis> wake_at(millis now, bool has_new_keys = false) const;
 
   bool empty() const noexcept { return calls_.empty(); }
-  bool is_full() const noexcept { return bytes_ >= max_bytes; }
+  bool is_full() const noexcept {
+    return bytes_ >= max_bytes || dispatched_bytes_ >= max_dispatched_bytes;
+  }
   std::size_t memory_bytes() const noexcept { return bytes_; }
 
 private:
@@ -122,6 +127,7 @@ private:
   bool has_changes_ = false;
   bool awaits_keys_ = false;
   std::size_t bytes_ = 0;
+  std::size_t dispatched_bytes_ = 0;
   millis next_deadline_ = millis::max();
 };
 

@@ -279,13 +279,29 @@ TEST_CASE_METHOD(newcomer, "a subscription that ends while it is held never begi
   CHECK(lobby.stats()->subscriptions == 0);
 }
 
+TEST_CASE_METHOD(newcomer, "dispatches that wait beside a hung peer do not overflow a link") {
+  int received = 0;
+  const auto eve = spawn(
+      "b", [&]() -> caf::behavior { return {[&](const std::string& /*text*/) { ++received; }}; });
+  REQUIRE(on("b").track(eve, "stream", "eve"));
+  start_beside_hung_peer();
+  net.advance(1s);
+  const auto large = caf::make_message(std::string(60'000, 'x'));
+  for (int i = 0; i != 400; ++i) { // Together they exceed max_dispatch_backlog.
+    compat::anon_send(lobby.as_actor(), dispatch_msg{"stream", large});
+    net.advance(10ms);
+  }
+  net.advance(10s);
+  CHECK(received == 400);
+}
+
 TEST_CASE_METHOD(newcomer, "held calls take bounded memory, and each gets its reply") {
   start_rejected();
   constexpr std::size_t calls = 1500;
   const auto large = caf::make_message(std::string(60'000, 'x'));
   std::uint64_t most = 0;
   for (std::size_t i = 0; i != calls; ++i) {
-    submit(dispatch_msg{"room", large});
+    submit(ask_msg{"room", "nobody", large});
     if (i % 50 == 0) most = std::max(most, lobby.stats()->memory_bytes);
   }
   CHECK(most > 60'000'000);
