@@ -19,4 +19,16 @@ void call_shard(const tracker_state& shards, std::size_t number, shard_call oper
       });
 }
 
+void send_after_start(tracker_state& where, std::size_t number, shard_call&& operation) {
+  const auto send = [number](const tracker_state& to, shard_call&& x) {
+    call_shard(to, number < to.size() ? number : to.shards().first_running(), std::move(x));
+  };
+  if (where.start()->is_open()) return send(where, std::move(operation));
+  where.start()->hold([to = where.shared_from_this(), held = std::move(operation),
+                       send](const caf::error& failure) mutable {
+    if (failure) return held.run(failure);
+    send(*to, std::move(held));
+  });
+}
+
 } // namespace rollcall::actors

@@ -52,5 +52,7 @@ shard_call make_shard_call(const tracker_state& home, Message&& operation,
 
 void call_shard(const inner_shard& receiver, shard_call);
 void call_shard(const tracker_state& shards, std::size_t number, shard_call);
+/// Sends the call once the shards have started. Any shard may reject a lease with a wrong number.
+void send_after_start(tracker_state& where, std::size_t number, shard_call&&);
 
 } // namespace rollcall::actors

@@ -116,19 +116,6 @@ expected<T> wait_for(const tracker_state& where, call_result<T>& x, millis timeo
   return result;
 }
 
-/// Sends the call once the shards have started. Any shard may reject a lease with a wrong number.
-void send_after_start(tracker_state& where, std::size_t number, shard_call&& operation) {
-  const auto send = [number](const tracker_state& to, shard_call&& x) {
-    call_shard(to, number < to.size() ? number : to.shards().first_running(), std::move(x));
-  };
-  if (where.start()->is_open()) return send(where, std::move(operation));
-  where.start()->hold([to = where.shared_from_this(), held = std::move(operation),
-                       send](const caf::error& failure) mutable {
-    if (failure) return held.run(failure);
-    send(*to, std::move(held));
-  });
-}
-
 /// Calls `route` once the shards have started.
 template <class Reply>
 void route_after_start(tracker_state& where, const std::shared_ptr<call_result<Reply>>& result,

@@ -57,9 +57,10 @@ struct newcomer {
   /// Adds the outcome of the call to `told`.
   template <class Message>
   void submit(Message message) {
-    REQUIRE(lobby.async(std::move(message), [this](const auto& reply) {
+    const auto accepted = lobby.async(std::move(message), [this](const auto& reply) {
       told.push_back(reply ? "ok" : to_string(code_of(reply.error())));
-    }));
+    });
+    REQUIRE(accepted);
     net.advance(0s);
   }
 
@@ -192,6 +193,18 @@ TEST_CASE_METHOD(newcomer, "a peer that hangs delays no ask to a key that has ar
   net.resume("c");
   net.advance(3s);
   CHECK(told == strings{"by_key", "any"});
+}
+
+TEST_CASE_METHOD(newcomer, "a request to a service waits for a tracker that is still starting") {
+  spawn("b", [this](actor* self) {
+    const auto late = self->system().spawn<tracker_impl>(tracker_options{.name = "late"});
+    send_request(self, service<echo_actor>{"room"}.any(late), std::int32_t{7})
+        .then([](std::int32_t /*reply*/) {},
+              [this, late](const caf::error& why) { told.push_back(text_of(why)); });
+  });
+  net.advance(1s);
+  REQUIRE(told.size() == 1);
+  CHECK(told[0].ends_with("no actor is in this topic"));
 }
 
 TEST_CASE_METHOD(newcomer, "a worker that retires early still gets the job that was held for it") {
