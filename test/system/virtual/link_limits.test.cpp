@@ -70,12 +70,12 @@ public:
     auto result = std::make_shared<outcomes>();
     system("a").spawn([=](caf::event_based_actor* self) {
       for (std::size_t i = 0; i < times; ++i) {
-        auto pending = compat::request(self, to, 1min, caf::message{content});
+        const auto send = [&] { return compat::request(self, to, 1min, caf::message{content}); };
         const auto failed = [result](const caf::error& why) { result->push_back(why); };
         if (content.match_elements<std::uint32_t>())
-          std::move(pending).then([result](const std::string&) { result->emplace_back(); }, failed);
+          send().then([result](const std::string&) { result->emplace_back(); }, failed);
         else
-          std::move(pending).then([result] { result->emplace_back(); }, failed);
+          send().then([result] { result->emplace_back(); }, failed);
       }
     });
     advance(200ms);

@@ -221,9 +221,9 @@ canary(debounce cluster/gossip/flow.cpp
 
 canary(silence cluster/gossip/lives.cpp
 [[
-  const auto thirds = opt.effective_down_period()]] [[
+  const auto thirds = shortest_down_period(opt)]] [[
   if (canary(bug::silence)) return opt.max_silent_periods;
-  const auto thirds = opt.effective_down_period()]])
+  const auto thirds = shortest_down_period(opt)]])
 
 canary(late cluster/gossip/lives.cpp
   [[return lateness > period_ / 2 ? lateness : instant{0};]]

@@ -41,7 +41,7 @@ endif()
 
 # All tests in these directories, and in those below them, get the label full.
 string(CONCAT full_directories "^(bench|examples|test/(actors/schedules|compat/(conformance|install|upgrade)"
-                               "|system/(fuzz|guest|hostile|keys|spawn)))(/|$)")
+                               "|system/(fuzz|host_process|hostile|keys|spawn)))(/|$)")
 set(full_tests)
 set(directories ${PROJECT_SOURCE_DIR})
 while(directories)

@@ -126,6 +126,7 @@ void play(const scene& plan) {
     options.pool_size = 16; // It allows 32 restarts in a second.
     const auto lobby = world.started(options);
     std::vector<caf::actor> followers;
+    followers.reserve(plan.followers);
     for (std::size_t i = 0; i < plan.followers; ++i)
       followers.push_back(world.get().spawn(follow_and_query, lobby, &seen, plan.queries_in_a_row));
     for (const auto& one : followers) world.adopt(one);
