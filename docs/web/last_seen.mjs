@@ -1,6 +1,6 @@
 // Records when each user was last online. Replace load, checkpoint and save with calls to your database.
 const load = async () => [new Set(), 0] // the keys that are saved as online, and the last checkpoint
-const checkpoint = async known => {}
+const checkpoint = async _known => {}
 const save = async (key, lastSeen) => console.log(JSON.stringify([key, lastSeen])) // null means online
 
 async function* events() {
