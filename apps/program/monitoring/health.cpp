@@ -128,7 +128,11 @@ void health::retire() {
 std::string health::await_peers() {
   std::unique_lock lock{mutex_};
   changed_.wait_for(lock, actors::held_calls::max_wait, [this] { return is_caught_up_ || over_; });
-  return is_caught_up_ ? std::string{} : missing_;
+  if (is_caught_up_) return {};
+  if (!over_) return missing_;
+  lock.unlock(); // The watcher has ended, but commands are served during the stop delay.
+  const auto ready = wait_until_ready(tracker_, node_, actors::held_calls::max_wait);
+  return ready ? std::string{} : text_of(ready.error());
 }
 
 std::string health::unready() const {
