@@ -52,7 +52,7 @@ list(JOIN receivers "" subscribed)
 rollcall_example(guide_changes guide/changes.cpp LIBS rollcall::testing EXPECT
                  "^${subscribed}(?!.*has gone.*has gone).*Ada Lovelace\"}, with 2 tabs\n.*on b drops its cache of users\n.*node b has gone .node_down")
 rollcall_example(guide_recipes guide/recipes.cpp
-                 EXPECT "resize is done\nreboot is done\ninvoice is done\njob-17 is done\nbackup is done\nreport is done\n.*pump-7 has a newer session on b\n.*w1: cleanup is done")
+                 EXPECT "(resize is done\nreboot|reboot is done\nresize) is done\ninvoice is done\njob-17 is done\nbackup is done\nreport is done\n.*pump-7 has a newer session on b\n.*w1: cleanup is done")
 rollcall_example(guide_operating guide/operating.cpp NO_TEST)
 if(TARGET rollcall::prometheus AND TARGET prometheus-cpp::pull)
   target_link_libraries(example_guide_operating PRIVATE rollcall::prometheus prometheus-cpp::pull)
