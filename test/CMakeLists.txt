@@ -193,6 +193,11 @@ if(ROLLCALL_WITH_CAF)
   rollcall_test(idle_queries ACTORS FOLDERS actors/shard/idle LIBS rollcall_virtual rollcall_relay)
   set_tests_properties(idle_queries PROPERTIES LABELS threads)
   add_dependencies(thread_tests test_idle_queries)
+  if(ROLLCALL_SANITIZE MATCHES undefined AND CAF_VERSION VERSION_LESS 1)
+    # CAF 0.17 binds a reference to null when these two spawn a function without arguments.
+    target_compile_options(test_idle_queries PRIVATE -fno-sanitize=null)
+    target_compile_options(rollcall_virtual PRIVATE -fno-sanitize=null)
+  endif()
   rollcall_test(virtual ACTORS FOLDERS system/virtual LIBS rollcall_virtual rollcall_sim_lib
                 ALONE system/virtual/simulation_handler.test.cpp)
   set_tests_properties(virtual PROPERTIES LABELS compute)
