@@ -31,11 +31,14 @@ bool frame_batch::add(actions next) {
 }
 
 /// A presence that its owner has replaced is not reported. Any other second change of a presence,
-/// such as a takeover, begins new reports.
+/// such as a takeover, begins new reports. A restored presence has a new handle, but its old ref.
 void frame_batch::add(const report& next) {
   if (std::ranges::any_of(next.changes, [this](const crdt::change& x) {
+        if (x.join && !taken_over_.empty() && taken_over_.contains(sum_.table->view(x.what).ref()))
+          return true;
         return (x.join || !crdt::known_to_owner(x.why)) && places_.contains(x.what);
       })) {
+    taken_over_.clear();
     places_.clear();
     by_node_.clear();
   }
@@ -52,7 +55,10 @@ void frame_batch::add(const report& next) {
       if (change.join || change.why >= leave_reason::node_left)
         places_.try_emplace(change.what, index, changes.size());
       changes.push_back(change);
-      if (change.join) unindexed_joins_.push_back(change.what);
+      if (change.join)
+        unindexed_joins_.push_back(change.what);
+      else if (change.why == leave_reason::moved)
+        taken_over_.insert(sum_.table->view(change.what).ref());
     }
   changes_ += next.changes.size();
 }

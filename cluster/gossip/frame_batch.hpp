@@ -6,6 +6,7 @@
 #include "cluster/gossip/gossip.hpp"
 
 #include <map>
+#include <set>
 #include <unordered_map>
 #include <unordered_set>
 
@@ -34,6 +35,7 @@ private:
   std::size_t changes_ = 0;
   std::map<std::string, std::size_t> by_node_;
   std::unordered_map<crdt::handle, std::pair<std::size_t, std::size_t>> places_;
+  std::set<ref> taken_over_; ///< Their leaves are in the reports of the nodes that took them.
   std::vector<crdt::handle> unindexed_joins_; ///< A batch without leaves never needs their keys.
   std::unordered_set<std::uint64_t> joined_keys_;
   /// The first leave of each that has cancelled a join, and was no update. If Ada untracks, returns
