@@ -5,7 +5,7 @@
 
 namespace rollcall::actors {
 
-held_calls::stage known_stage(tracker_state& home) noexcept {
+held_calls::stage known_stage(const tracker_state& home) noexcept {
   const auto& known = home.readiness();
   if (!home.node() || known.was_complete || known.is_ready(detail::default_alone_after))
     return held_calls::stage::ready;

@@ -13,7 +13,7 @@
 namespace rollcall::actors {
 
 /// Returns what the checks have found so far, without a lock. Any thread may call it.
-held_calls::stage known_stage(tracker_state&) noexcept;
+held_calls::stage known_stage(const tracker_state&) noexcept;
 
 class readiness_watch {
 public:

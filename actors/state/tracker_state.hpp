@@ -102,6 +102,7 @@ public:
   shard_directory& shards() noexcept { return shards_; }
   const shard_directory& shards() const noexcept { return shards_; }
   known_readiness& readiness() noexcept { return readiness_; }
+  const known_readiness& readiness() const noexcept { return readiness_; }
   selection_warnings& warnings() noexcept { return warnings_; }
   /// The number of operations that a test fixture holds in the mailbox of the tracker's actor.
   std::size_t held_by_fixture = 0;

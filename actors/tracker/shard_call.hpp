@@ -28,8 +28,10 @@ template <class Reply, class Message>
 shard_call make_shard_call(const tracker_state& home, Message&& operation,
                            const std::shared_ptr<call_result<Reply>>& result,
                            std::uint64_t sender = 0) {
-  const bool is_function = sender == 0 && home.ended() == errc::none; // The system still exists.
-  const auto author = is_function ? home.system().logger().thread_local_aid() : 0;
+  // Only a starting shard holds calls. After the tracker's end, the system may be gone.
+  const bool needs_author =
+      sender == 0 && known_stage(home) == held_calls::stage::starting && home.ended() == errc::none;
+  const auto author = needs_author ? home.system().logger().thread_local_aid() : 0;
   constexpr auto row = row_of<std::remove_cvref_t<Message>>;
   std::function<bool(idle_queries&)> try_answer;
   if constexpr (idle_query<std::remove_cvref_t<Message>>)
