@@ -31,7 +31,7 @@ bool held_calls::must_wait(const call& one) const {
   if (one.author != 0 && has_sent(one.author, one.topic)) return true;
   // Syncs share their requests, so a sync may stand for any sender.
   if (one.what == kind::sync) return has_changes_ || !topics_with_messages_.empty();
-  // A message does not name its author, so any leave or update in its topic may be the author's.
+  // A message does not name its user, so any leave or update in its topic may be that user's.
   if (one.what != kind::change) return false;
   return one.topic.empty() ? !topics_with_messages_.empty()
                            : topics_with_messages_.contains(one.topic);

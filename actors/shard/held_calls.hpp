@@ -9,7 +9,7 @@
 //   change        behind any held message of its topic         takes place
 //   sync          behind any held message, track or change     takes place
 //
-// Besides, no call overtakes a held call of its sender or its author in its topic.
+// Besides, no call overtakes a held call of its sender or its `author` in its topic.
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
@@ -34,9 +34,6 @@ public:
   static_assert(detail::default_alone_after < max_wait);
   /// At this size, all waits end. It includes `overhead_bytes` for each call.
   static constexpr std::size_t max_bytes = std::size_t{64} << 20;
-  /// The same for dispatches alone. They leave all at once, and must fit into the backlog of a
-  /// link.
-  static constexpr std::size_t max_dispatched_bytes = limits{}.max_dispatch_backlog / 2;
   /// An estimate for a call with its function and its promise.
   static constexpr std::size_t overhead_bytes = 512;
 
@@ -102,8 +99,9 @@ public:
   std::optional<millis> wake_at(millis now, bool has_new_keys = false) const;
 
   bool empty() const noexcept { return calls_.empty(); }
-  bool is_full() const noexcept {
-    return bytes_ >= max_bytes || dispatched_bytes_ >= max_dispatched_bytes;
+  /// The held dispatches leave all at once, so they must fit into the backlog of a link.
+  bool is_full(const limits& allowed) const noexcept {
+    return bytes_ >= max_bytes || dispatched_bytes_ >= allowed.max_dispatch_backlog / 2;
   }
   std::size_t memory_bytes() const noexcept { return bytes_; }
 

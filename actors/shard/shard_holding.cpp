@@ -36,7 +36,7 @@ std::optional<std::size_t> shard::encoded_size_of(const caf::message& content) {
 void shard::hold(held_calls::call call) {
   const bool needs_peers = held_.needs_peers(call);
   held_.add(std::move(call), steady_now());
-  if (held_.is_full()) return release_held(millis::max());
+  if (held_.is_full(options().limits)) return release_held(millis::max());
   timers_.set_no_later_than(timer::held_calls, *held_.wake_at(steady_now()));
   if (needs_peers && parts_->readiness.check()) note_readiness();
 }
@@ -57,11 +57,12 @@ bool shard::hold_exit(std::uint64_t actor) {
 /// With `millis::max()`, it ends all waits.
 void shard::release_held(cluster::instant now) {
   if (held_.empty()) return;
+  const bool is_full = held_.is_full(options().limits);
   if (const auto ended = home_->ended(); ended != errc::none)
     why_unready_ = make_error(ended);
   else
     why_unready_ = make_error(errc::not_delivered,
-                              std::string{held_.is_full() ? "too many calls are waiting, and " : ""}
+                              std::string{is_full ? "too many calls are waiting, and " : ""}
                                   + "the tracker is not ready: " + parts_->readiness.missing());
   const auto kind = batch_.kind();
   const auto caller = followers_batch().caller();

@@ -134,7 +134,7 @@ TEST_CASE_METHOD(waiting_room, "nothing waits behind a blocked thread or an ask 
 
 TEST_CASE_METHOD(waiting_room, "held calls are bounded in bytes, and wake their shard less often") {
   std::size_t count = 0;
-  for (; !held.is_full(); ++count)
+  for (; !held.is_full({}); ++count)
     offer("", {.what = kind::query, .topic = "room", .bytes = 10'000});
   CHECK(count * 10'000 < held_calls::max_bytes);
   CHECK(held.wake_at(4500ms) > 4500ms);

@@ -297,6 +297,7 @@ TEST_CASE_METHOD(newcomer, "dispatches that wait beside a hung peer do not overf
   const auto eve = spawn(
       "b", [&]() -> caf::behavior { return {[&](const std::string& /*text*/) { ++received; }}; });
   REQUIRE(on("b").track(eve, "stream", "eve"));
+  options.limits.max_dispatch_backlog /= GENERATE(1U, 4U);
   start_beside_hung_peer();
   net.advance(1s);
   const auto large = caf::make_message(std::string(60'000, 'x'));
