@@ -6,6 +6,7 @@
 #include <caf/io/middleman.hpp>
 
 #include <ctime>
+#include <future>
 #include <regex>
 
 namespace calls {
@@ -36,6 +37,8 @@ void read(const Reply& reply) {
   } else if constexpr (requires { reply.presences.front(); }) {
     if (reply.presences.empty()) fail("a list is empty");
     for (const auto& one : reply.presences) read_status(one.meta.view());
+  } else if constexpr (std::is_same_v<Reply, ask_all_reply>) {
+    for (const auto& [key, one] : reply.replies) read(one);
   } else if constexpr (requires { reply.error(); }) {
     if (!reply) fail(render(reply.error()));
     if constexpr (requires { std::move(*reply); }) read(*reply);
@@ -78,6 +81,7 @@ struct site {
       for (const std::size_t callers : {1U, 64U}) {
         const auto name = fmt::format("{}/{}/{}/{}", operation, interface, callers, size);
         if (size > max_size || !std::regex_match(name, chosen)) continue;
+        if (operation == "ask_all" && callers * size > 100'000) continue; // A shard has a limit.
         const auto cpu = [this] { return cpu_ns(0) + (cli ? cpu_ns(cli->pid()) : 0); };
         auto& now = rows.emplace_back(size, callers);
         const auto cpu_before = cpu();
@@ -278,6 +282,19 @@ void queries(site& at) {
   operation(at, "resolve",
             [&](caller& c, auto send) { send(resolve_msg{{at.pids[c.any_member()]}}); },
             {[&](caller& c) { read(lobby.resolve(at.pids[c.any_member()])); }});
+  operation(at, "sync", [](caller& /*any*/, auto send) { send(sync_msg{}); },
+            {[&](caller& /*any*/) { read(lobby.sync()); }});
+  const auto subscribe = [&](caller& c) {
+    std::promise<void> has_state;
+    const auto state = has_state.get_future();
+    const auto on_state = [&](std::uint32_t /*shard*/, const std::vector<presence>& all) {
+      for (const auto& one : all) read_status(one.meta.view());
+      has_state.set_value();
+    };
+    const scoped_subscription feed{or_fail(lobby.subscribe(on_topic(c.topic), {on_state}))};
+    state.wait();
+  };
+  at.measure("subscribe", "function", [&](row& all) { all.in_threads(subscribe); });
 }
 
 void changes(site& at) {
@@ -297,6 +314,15 @@ void changes(site& at) {
                       text(R"({"op":"untrack","as":"OWN","topic":"TOPIC","key":"me"})")),
        join_and_leave(text(R"(POST /api/topics/TOPIC/presences {"key":"OWN",META,"ttl":"1h"})"),
                       text("DELETE /api/leases/LEASE "))});
+  operation(at, "claim",
+            [&](caller& c, auto send) {
+              c.joins() ? send(claim_msg{who(c.id), c.topic, c.own_key, at.data})
+                        : send(untrack_msg{who(c.id), c.topic, c.own_key});
+            },
+            {[&](caller& c) {
+              c.joins() ? read(lobby.claim(who(c.id), c.topic, c.own_key, at.data))
+                        : read(lobby.untrack(who(c.id), c.topic, c.own_key));
+            }});
   const auto update = [&](const caller& c) {
     return update_msg{who(c.writable_member()), c.topic, at.keys[c.writable_member()], at.data};
   };
@@ -329,6 +355,11 @@ void messages(site& at) {
               send(ask_any_msg{c.topic, question});
             },
             {[&](caller& c) { read(lobby.ask_any<std::int32_t>(c.topic, question)); }});
+  operation(at, "ask_all",
+            [&](caller& c, auto send) {
+              send(ask_all_msg{c.topic, question});
+            },
+            {[&](caller& c) { read(lobby.ask_all<std::int32_t>(c.topic, question)); }});
   operation(at, "dispatch_key",
             [&](caller& c, auto send) {
               send(dispatch_key_msg{c.topic, key(c), news});
