@@ -29,6 +29,9 @@ millis request_timeout_for([[maybe_unused]] const Message& x) {
     return for_the_reply;
 }
 
+/// Returns a placeholder for a tracker that has no actor any more. It rejects each request.
+shard_actor placeholder_for(caf::actor_system&, const tracker&);
+
 } // namespace detail
 
 /// Sends a request, and returns CAF's handle for the response. `receiver` is the handle of any
@@ -38,7 +41,8 @@ template <class Self, class Receiver, class Message, class Timeout = std::chrono
 [[nodiscard]] auto send_request(Self&& self, const Receiver& receiver, Message message,
                                 Timeout timeout) {
   if constexpr (std::is_same_v<Receiver, tracker>) {
-    const auto shard_or_tracker = receiver.actor_for(message);
+    auto shard_or_tracker = receiver.actor_for(message);
+    if (!shard_or_tracker) shard_or_tracker = detail::placeholder_for(self->system(), receiver);
     return compat::request(self, shard_or_tracker, timeout, std::move(message));
   } else {
     return compat::request(self, receiver, timeout, std::move(message));

@@ -230,6 +230,7 @@ TEST_CASE_METHOD(fleet, "service: an exit message or a link ends the handle, and
 
 TEST_CASE_METHOD(fleet, "service: a handle ends with its tracker") {
   const auto lobby = on("a");
+  const tracker_actor plain = lobby.as_actor();
   const auto any = workers.any(lobby);
   watch(any);
   REQUIRE(lobby.stop());
@@ -237,9 +238,27 @@ TEST_CASE_METHOD(fleet, "service: a handle ends with its tracker") {
   CHECK(has(results.at(0), "shutting_down"));
   CHECK(has(ask("a", any), "shutting_down"));
   CHECK(has(ask("a", workers.any(lobby)), "shutting_down"));
+  CHECK(has(ask("a", workers.any(plain)), "shutting_down"));
+  watch(workers.any(plain));
+  CHECK(has(results.at(1), "down: shutting_down"));
+  compat::anon_send(workers.any(plain), std::uint64_t{0});
   CHECK_FALSE(workers.any(tracker{}));
   net.advance(0ms);
   CHECK(notices.count("handle of a service is null") == 1);
+  CHECK(notices.count("message_lost", "has stopped") == 1);
+}
+
+TEST_CASE_METHOD(fleet, "send_request: a tracker that has no actor rejects the request") {
+  const auto stopped = on("a");
+  REQUIRE(stopped.stop());
+  net.advance(1s);
+  for (const auto& to : {stopped, tracker{}})
+    client([&](auto* self) {
+      send_request(self, to, count_msg{"pool"})
+          .then([](const count_reply& /*reply*/) {},
+                [this](const caf::error& why) { results.push_back(to_string(code_of(why))); });
+    });
+  CHECK(results == std::vector<std::string>{"shutting_down", "no_such_tracker"});
 }
 
 // -- load -------------------------------------------------------------------------------
