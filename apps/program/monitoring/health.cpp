@@ -59,6 +59,11 @@ health::health(tracker t, cluster_node n, health_setup setup)
 
 health::~health() {
   retire();
+  {
+    const std::lock_guard guard{mutex_};
+    over_ = true;
+  }
+  changed_.notify_all();
   server_ = nullptr;
   if (watcher_.joinable()) watcher_.join();
 }
@@ -79,10 +84,10 @@ void health::look(const std::function<void()>& caught_up) {
     if (over_) return;
     missing_ = std::move(what);
     if (!ready && missing_.empty()) {
-      ready = is_caught_up_ = true;
+      ready = true;
       changed_.notify_all();
       lock.unlock();
-      caught_up();
+      if (!stopping_) caught_up();
       lock.lock();
     }
     changed_.wait_for(lock, ready ? report_interval : check_again, [this] { return over_; });
@@ -115,31 +120,20 @@ void health::report_renewals() {
     log_line(log_level::info, "tls_reloaded", {{"name", node_.name()}});
 }
 
-void health::retire() {
-  stopping_ = true;
-  {
-    const std::lock_guard guard{mutex_};
-    over_ = true;
-    missing_ = "the node is stopping";
-  }
-  changed_.notify_all();
-}
+void health::retire() { stopping_ = true; }
 
 std::string health::await_peers() {
   std::unique_lock lock{mutex_};
-  changed_.wait_for(lock, actors::held_calls::max_wait, [this] { return is_caught_up_ || over_; });
-  if (is_caught_up_) return {};
-  if (!over_) return missing_;
-  lock.unlock(); // The watcher has ended, but commands are served during the stop delay.
-  const auto ready = wait_until_ready(tracker_, node_, actors::held_calls::max_wait);
-  return ready ? std::string{} : text_of(ready.error());
+  changed_.wait_for(lock, actors::held_calls::max_wait, [this] { return missing_.empty(); });
+  return missing_;
 }
 
 std::string health::unready() const {
   if (!tracker_.running()) return "the tracker has stopped";
   if (auto why = setup_.more_unready ? setup_.more_unready() : ""; !why.empty()) return why;
+  if (stopping_) return "the node is stopping";
   const std::lock_guard guard{mutex_};
-  return tracker_.draining() && !over_ ? "the node is draining" : missing_;
+  return tracker_.draining() ? "the node is draining" : missing_;
 }
 
 // -- answers ------------------------------------------------------------------------

@@ -56,11 +56,12 @@ public:
   /// Says why the node should get no clients; empty if it should.
   std::string unready() const;
   /// Waits for the presences of the peers, for as long as a query of the library does. Returns what
-  /// is still missing, or an empty string. Requires `watch`.
+  /// is still missing, or an empty string. Requires `watch`. The library's own wait does not serve
+  /// here, because it knows neither --alone-after nor --wait-for-dns.
   std::string await_peers();
   /// The metrics of the process and its settings: what `metrics_of` does not know.
   std::string own_metrics() const;
-  /// From now on the node is not ready.
+  /// From now on the node is not ready for new clients. `await_peers` is not affected.
   void retire();
 
 private:
@@ -80,7 +81,6 @@ private:
   std::uint64_t reported_losses_ = 0, reported_renewals_ = 0; ///< used by `watcher_` only
   mutable std::mutex mutex_;                                  // for all below
   std::condition_variable changed_;
-  bool is_caught_up_ = false;
   std::string missing_ = "the node is starting"; ///< empty: ready
   bool over_ = false;
   std::unique_ptr<http_server> server_;
