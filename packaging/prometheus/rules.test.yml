@@ -5,6 +5,9 @@ tests:
   - name: a healthy cluster is silent
     interval: 15s
     input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x60'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x60'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="3",node="c",cluster_name="chat"}', values: '1x60'}
       - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '2x60'}
       - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '2x60'}
       - {series: 'rollcall_links{job="rollcall",instance="3",node="c"}', values: '2x60'}
@@ -16,7 +19,7 @@ tests:
       - {series: 'rollcall_divergences_total{job="rollcall",instance="1",tracker="lobby"}', values: '0x60'}
       - {series: 'rollcall_frames_forged_total{job="rollcall",instance="1",tracker="lobby"}', values: '0x60'}
       - {series: 'rollcall_certificate_expiry_timestamp_seconds{job="rollcall",instance="1",node="a"}', values: '8640000x60'}
-      - {series: 'rollcall_build_info{job="rollcall",instance="1",node="a",version="0.3.0"}', values: '1x60'}
+      - {series: 'rollcall_build_info{job="rollcall",instance="1",node="a",version="1.0.0"}', values: '1x60'}
     alert_rule_test:
       - {eval_time: 10m, alertname: RollcallNodesNotLinked}
       - {eval_time: 10m, alertname: RollcallNotReady}
@@ -28,6 +31,10 @@ tests:
   - name: two islands, each of which looks whole to itself
     interval: 15s
     input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x20'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x20'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="3",node="c",cluster_name="chat"}', values: '1x20'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="4",node="d",cluster_name="chat"}', values: '1x20'}
       - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x20'}
       - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x20'}
       - {series: 'rollcall_links{job="rollcall",instance="3",node="c"}', values: '1x20'}
@@ -60,8 +67,10 @@ tests:
   - name: an upgrade that was left half done, and a certificate that ends
     interval: 1m
     input_series:
-      - {series: 'rollcall_build_info{job="rollcall",instance="1",node="a",version="0.2.0"}', values: '1x90'}
-      - {series: 'rollcall_build_info{job="rollcall",instance="2",node="b",version="0.3.0"}', values: '1x90'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x90'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x90'}
+      - {series: 'rollcall_build_info{job="rollcall",instance="1",node="a",version="0.17.0"}', values: '1x90'}
+      - {series: 'rollcall_build_info{job="rollcall",instance="2",node="b",version="1.0.0"}', values: '1x90'}
       - {series: 'rollcall_certificate_expiry_timestamp_seconds{job="rollcall",instance="1",node="a"}', values: '900000x90'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -72,6 +81,8 @@ tests:
   - name: a rolling restart with a drain, under churn, is silent
     interval: 1m
     input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x5 stale 1x20'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x5 1 1 1x19'}
       - {series: 'up{job="rollcall",instance="1"}', values: '1x5 0 1x20'}
       - {series: 'up{job="rollcall",instance="2"}', values: '1x27'}
       - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x5 stale 1x20'}
@@ -93,45 +104,36 @@ tests:
   - name: a drain of eight minutes is silent
     interval: 1m
     input_series:
-      - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x15'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x15'}
       - {series: 'rollcall_joins_total{job="rollcall",instance="1",tracker="lobby"}', values: '0x15'}
       - {series: 'rollcall_leaves_total{job="rollcall",instance="1",tracker="lobby"}', values: '0x15'}
       - {series: 'rollcall_listed_presences{job="rollcall",instance="1",tracker="lobby"}', values: '90x10 60x4'}
-      - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x15'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x15'}
       - {series: 'rollcall_joins_total{job="rollcall",instance="2",tracker="lobby"}', values: '0x15'}
       - {series: 'rollcall_leaves_total{job="rollcall",instance="2",tracker="lobby"}', values: '0x15'}
       - {series: 'rollcall_listed_presences{job="rollcall",instance="2",tracker="lobby"}', values: '90 90 60x13'}
       - {series: 'rollcall_leaving_presences{job="rollcall",instance="1",tracker="lobby"}', values: '0 0 30x8 0x4'}
-      - {series: 'rollcall_gateway_connections{job="rollcall",instance="2"}', values: '0x15'}
-      - {series: 'rollcall_ready{job="rollcall",instance="2",node="b"}', values: '1 1 0x8 1x4'}
     promql_expr_test:
       - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[15m]))
         eval_time: 15m
         exp_samples: []
-  - name: a drain hides no larger difference, and no gateway that stays unready after it
+  - name: a drain hides no larger difference
     interval: 1m
     input_series:
-      - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x15'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x15'}
       - {series: 'rollcall_joins_total{job="rollcall",instance="1",tracker="lobby"}', values: '0x15'}
       - {series: 'rollcall_leaves_total{job="rollcall",instance="1",tracker="lobby"}', values: '0x15'}
       - {series: 'rollcall_listed_presences{job="rollcall",instance="1",tracker="lobby"}', values: '90x10 60x4'}
-      - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x15'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x15'}
       - {series: 'rollcall_joins_total{job="rollcall",instance="2",tracker="lobby"}', values: '0x15'}
       - {series: 'rollcall_leaves_total{job="rollcall",instance="2",tracker="lobby"}', values: '0x15'}
       - {series: 'rollcall_listed_presences{job="rollcall",instance="2",tracker="lobby"}', values: '90 90 59x13'}
       - {series: 'rollcall_leaving_presences{job="rollcall",instance="1",tracker="lobby"}', values: '0 0 30x8 0x4'}
-      - {series: 'rollcall_gateway_connections{job="rollcall",instance="2"}', values: '0x15'}
-      - {series: 'rollcall_ready{job="rollcall",instance="2",node="b"}', values: '1 1 0x13'}
     promql_expr_test:
       - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[6m]))
         eval_time: 6m
         exp_samples:
           - {labels: '{alertname="RollcallListsDiffer"}', value: 1}
-      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[14m]))
-        eval_time: 14m
-        exp_samples:
-          - {labels: '{alertname="RollcallListsDiffer"}', value: 1}
-          - {labels: '{alertname="RollcallNotReady"}', value: 1}
   - name: another program of the same job is not our concern
     interval: 1m
     input_series:
@@ -145,6 +147,8 @@ tests:
   - name: a killed node
     interval: 1m
     input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x2 stale'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x2 1x10'}
       - {series: 'up{job="rollcall",instance="1"}', values: '1x2 0x10'}
       - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x2 stale'}
       - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x2 0x10'}
@@ -188,6 +192,9 @@ tests:
   - name: a misspelled tracker
     interval: 1m
     input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x5'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x5'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="3",node="c",cluster_name="chat"}', values: '1x5'}
       - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '2x5'}
       - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '2x5'}
       - {series: 'rollcall_links{job="rollcall",instance="3",node="c"}', values: '2x5'}
@@ -215,6 +222,9 @@ tests:
   - name: an isolated node is told how many links it lacks
     interval: 1m
     input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x5'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x5'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="3",node="c",cluster_name="chat"}', values: '1x5'}
       - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '0x5'}
       - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x5'}
       - {series: 'rollcall_links{job="rollcall",instance="3",node="c"}', values: '2x5'}
@@ -222,11 +232,11 @@ tests:
       - eval_time: 5m
         alertname: RollcallNodesNotLinked
         exp_alerts:
-          - exp_labels: {job: rollcall, instance: "1", node: a, severity: critical}
+          - exp_labels: {job: rollcall, cluster_name: chat, instance: "1", node: a, severity: critical}
             exp_annotations:
               summary: a has no link to 2 running node(s)
               description: Its lists lack their presences. Run `rollcall peers` on its host to see the reason.
-          - exp_labels: {job: rollcall, instance: "2", node: b, severity: critical}
+          - exp_labels: {job: rollcall, cluster_name: chat, instance: "2", node: b, severity: critical}
             exp_annotations:
               summary: b has no link to 1 running node(s)
               description: Its lists lack their presences. Run `rollcall peers` on its host to see the reason.
@@ -241,19 +251,6 @@ tests:
       - expr: count by (peer) (ALERTS{alertstate="firing"})
         eval_time: 5m
         exp_samples: [{labels: '{peer="b"}', value: 1}, {labels: '{peer="c"}', value: 1}]
-  - name: an upgrade from a release that does not name its cluster, and its rollback, are silent
-    interval: 1m
-    input_series:
-      - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x30'}
-      - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x30'}
-      - {series: 'rollcall_presences{job="rollcall",instance="1",tracker="lobby"}', values: '5x30'}
-      - {series: 'rollcall_presences{job="rollcall",instance="2",tracker="lobby"}', values: '5x30'}
-      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '_x5 1x15 stale'}
-      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '_x10 1x5 stale'}
-    promql_expr_test:
-      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[30m]))
-        eval_time: 30m
-        exp_samples: []
   - name: a full gateway with an expired certificate, whose timeouts are no rejections
     interval: 1m
     input_series:

@@ -12,9 +12,9 @@ groups:
   # `keep_firing_for` bridges the time until the next symptom fires.
   - name: rollcall
     rules:
-      # One series for each node that responds. Releases before 0.10 do not name their cluster.
+      # One series for each node that responds.
       - record: rollcall:node
-        expr: topk by (job, instance) (1, rollcall_cluster_info or on (job, instance) rollcall_links * 0 + 1)
+        expr: topk by (job, instance) (1, rollcall_cluster_info)
       - record: rollcall:known_target
         expr: group by (job, instance, namespace, pod) (last_over_time(rollcall_links[1d]))
       - record: rollcall:shared_job
@@ -25,7 +25,7 @@ groups:
           (up == 0 and on (job, instance) rollcall:known_target)
           or (up{pod!=""} == 0 and on (job, namespace, pod) rollcall:known_target)
           or (up == 0 and on (job) rollcall:known_target unless on (job) last_over_time(rollcall:shared_job[1d]))
-      # The second part covers the exporters that do not name the lost node.
+      # The second part covers CAF's exporter, which does not name the lost node.
       - record: rollcall:lost_node
         expr: >-
           count by (job, cluster_name, tracker, peer) (
@@ -60,26 +60,17 @@ groups:
         expr: >-
           sqrt(rollcall:changes) * 4 / count_over_time(rollcall_listed_presences[2m]) < rollcall:changes / 2
           or rollcall:changes / 2
-      # Before 0.11, a node that starts after a drained node has exited never lists the drained presences.
+      # A node that sees a user's new presence before it learns of her node's drain lists her twice.
       - record: rollcall:lowest_count
         expr: >-
           min_over_time(rollcall_listed_presences[2m]) - min_over_time(rollcall_leaving_presences[2m])
           or min_over_time(rollcall_listed_presences[2m])
-      # Beside such nodes, a starting gateway is not ready until those presences have moved or expired.
-      - record: rollcall:gateway_during_drain
-        expr: >-
-          rollcall:node and on (job, instance) rollcall_gateway_connections and on (job, instance) rollcall_links > 0
-          and on (job, cluster_name)
-          (rollcall:node and on (job, instance) min_over_time(rollcall_leaving_presences[1m]) > 0)
 
-      # The last part covers a rollback to a release that does not name its cluster.
       - alert: RollcallClusterDown
         expr: >-
           group by (job, cluster_name) (last_over_time(rollcall_cluster_info[1d]))
           unless on (job, cluster_name) rollcall:node
           unless on (job, cluster_name) rollcall:renamed_cluster
-          unless on (job, cluster_name)
-          (last_over_time(rollcall_cluster_info[1d]) and on (job, node) rollcall:node{cluster_name=""})
         for: 2m
         keep_firing_for: 3m
         labels: {severity: critical}
@@ -177,9 +168,7 @@ groups:
           summary: "{{ $labels.cluster_name }} keeps rejecting nodes that have another cluster name"
           description: "The event cluster_mismatch in the log names them. Set the same --cluster-name, or correct their seeds."
       - alert: RollcallNotReady
-        expr: >-
-          rollcall_ready == 0 unless on (job, instance) rollcall_draining == 1
-          unless on (job, instance) rollcall:gateway_during_drain
+        expr: rollcall_ready == 0 unless on (job, instance) rollcall_draining == 1
         for: 2m
         keep_firing_for: 3m
         labels: {severity: critical}
@@ -307,13 +296,10 @@ groups:
         annotations:
           summary: "Only {{ $value }} node(s) of {{ $labels.cluster_name }} trust the CA {{ $labels.fingerprint }}"
           description: "Links stay up, but may fail to reconnect. Compare rollcall_tls_ca_info, and give all nodes the same --tls-ca."
-      # The second part finds nodes that are too old to name their cluster.
       - alert: RollcallVersionsDiffer
         expr: >-
           count by (job, cluster_name) (count by (job, cluster_name, version) (
           rollcall_build_info * on (job, instance) group_left (cluster_name) rollcall_cluster_info)) > 1
-          or (count by (job) (count by (job, version) (rollcall_build_info)) > 1
-          and on (job) (rollcall_build_info unless on (job, instance) rollcall_cluster_info))
         for: 1h
         labels: {severity: info}
         annotations:
