@@ -45,8 +45,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [tests, single-files, clang, pure-tsan, gateway-asan, actor-canaries, properties, fuzzing, container,
-               oldest-cmake, newest-clang, newest-gcc, arm64, tsan, reference, packages]
+        step: [tests, debian-12, reference, workload, single-files, clang, pure-tsan, gateway-asan, actor-canaries,
+               properties, fuzzing, container, oldest-cmake, newest-clang, newest-gcc, arm64, tsan, packages]
     runs-on: ubuntu-latest
     container:
       image: debian:bookworm
