@@ -48,13 +48,7 @@ class Client {
     this.onjoin = null
     this.phoenix = server.name === "rollcall"
     this.socket = new WebSocket(`ws://${server.http}${this.phoenix ? "/socket/websocket?vsn=2.0.0" : "/socket.io/?EIO=4&transport=websocket"}`, { perMessageDeflate: false })
-    // A client that only counts does not parse long messages: a thousand parsers would compete with
-    // the server for its cores.
-    this.socket.on("message", data => {
-      if (this.counts) this.named += occurrences(data, '"name":')
-      if (!this.counts || data.length < 200) this.heard(data.toString())
-    })
-    this.named = 0
+    this.socket.on("message", data => this.heard(data.toString()))
     this.socket.on("error", e => { this.failed = e })
     this.open = new Promise((resolve, reject) => {
       this.opened = resolve
@@ -66,7 +60,6 @@ class Client {
   heard(text) {
     if (this.phoenix) {
       if (text.includes('"presence_diff"')) this.diff(JSON.parse(text)[4])
-      else if (text.includes('"presence_state"')) this.state?.(JSON.parse(text)[4])
       return
     }
     if (text[0] === "0") this.socket.send("40")
@@ -75,7 +68,6 @@ class Client {
     else if (text.startsWith("42")) {
       const [event, payload] = JSON.parse(text.slice(2))
       if (event === "diff") this.diff(payload)
-      else if (event === "state") this.state?.(payload)
     }
   }
   diff({ joins, leaves }) {
@@ -106,11 +98,6 @@ async function open(server, n) {
     all.push(...some)
   }
   return all
-}
-function occurrences(data, what) {
-  let n = 0
-  for (let at = data.indexOf(what); at >= 0; at = data.indexOf(what, at + 1)) ++n
-  return n
 }
 const row = x => console.log(JSON.stringify(x))
 const percentile = (sorted, p) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * p))]
@@ -181,40 +168,6 @@ const benches = {
     times.sort((a, b) => a - b)
     row({ bench: "room", server: server.name, seen: times.length, p50_ms: +percentile(times, .5).toFixed(1), p99_ms: +percentile(times, .99).toFixed(1) })
     all.forEach(c => c.close())
-    await sleep(2000)
-  },
-  // A thousand more members join that room within a second. One client of forty maintains the list
-  // by the protocol; the others only count messages.
-  async storm(server) {
-    const all = await open(server, 1000)
-    all.forEach((c, i) => { c.counts = i % 40 !== 0; c.join("storm", "k" + i) })
-    await sleep(5000)
-    const more = await open(server, 1000)
-    const agreed = []
-    for (const [i, c] of [...all, ...more].entries()) {
-      const here = i < 1000
-      if (i % 40 !== 0) {
-        c.counts = true
-        c.named = 0
-        agreed.push(() => c.named >= (here ? 1000 : 2000))
-        continue
-      }
-      const keys = new Set()
-      c.onjoin = key => keys.add(key)
-      c.state = state => { for (const key of Object.keys(state)) keys.add(key) }
-      if (here) for (let k = 0; k < 1000; ++k) keys.add("k" + k)
-      agreed.push(() => keys.size >= 2000)
-    }
-    const cpu = server.cpu, began = performance.now()
-    for (let i = 0; i < 1000; ++i) {
-      more[i].join("storm", "m" + i)
-      if (i % 50 === 49) await sleep(40)
-    }
-    const joined = performance.now() - began
-    const all_agreed = await until(() => agreed.every(c => c()))
-    const took = performance.now() - began
-    row({ bench: "storm", server: server.name, agreed: all_agreed, joins_took_ms: +joined.toFixed(0), agreed_after_ms: +took.toFixed(0), cpu_s: +(server.cpu - cpu).toFixed(2), cores: +((server.cpu - cpu) / (took / 1000)).toFixed(2) })
-    ;[...all, ...more].forEach(c => c.close())
     await sleep(2000)
   },
 }

@@ -1,14 +1,12 @@
-// Everything that is timed carries a mark: `@`, a letter for its kind, and the time. No other part
-// of a frame has an `@`, so one `memchr` replaces a JSON parser.
+// A cursor has the mark `@t`, and the ref of a join is `@j`. No other part of a frame has an `@`,
+// so one `memchr` replaces a JSON parser.
 #include "bench/gateway/crowd.hpp"
 
 #include <fmt/format.h>
 
 #include <charconv>
-#include <cmath>
 #include <numeric>
 #include <stdexcept>
-#include <utility>
 
 namespace fanout {
 
@@ -16,11 +14,8 @@ namespace {
 
 constexpr std::string_view cursor_mark = "@t\":";
 constexpr char close_frame = '\x88';
-constexpr std::int64_t seats = crowd::max_room_size;
+constexpr std::int64_t seats = 10'000; ///< A cursor's stamp is its time * seats + its seat.
 constexpr std::int64_t setup_timeout = 60 * one_second;
-
-/// Above this rate a client sends several cursors in one write, or the generator would not keep up.
-constexpr double max_writes_per_second = 50'000;
 
 constexpr std::string_view upgrade_request =
     "GET /socket/websocket?vsn=2.0.0 HTTP/1.1\r\nHost: 127.0.0.1\r\nUpgrade: websocket\r\n"
@@ -35,108 +30,63 @@ std::int64_t leading_number(std::string_view text) {
 
 } // namespace
 
-std::string cursor_stamp(std::int64_t at_us, std::size_t seat) {
-  return fmt::format("\"{}{}", cursor_mark, at_us * seats + static_cast<std::int64_t>(seat));
-}
-
-crowd::crowd(crowd_plan plan, const std::vector<std::uint16_t>& ports) : plan_(std::move(plan)) {
-  const auto tls = plan_.tls ? client_tls() : nullptr;
-  const auto total = plan_.rooms * plan_.room_size;
-  for (std::size_t i = 0; i < total; ++i) {
-    const auto room = i / plan_.room_size;
-    const auto port = ports[(plan_.place == placement::spread ? i : room) % ports.size()];
-    auto& added = clients_.emplace_back(connect_to(port, plan_.receive_buffer), tls);
-    added.seat = i % plan_.room_size;
-    added.topic = plan_.topic_prefix + std::to_string(room);
-    if (plan_.by == carrier::updates) added.last_seen_us.resize(plan_.room_size);
+crowd::crowd(std::size_t clients, carrier by, std::uint16_t port) : by_(by) {
+  for (std::size_t i = 0; i < clients; ++i) {
+    auto& added = clients_.emplace_back(connect_to(port));
+    added.seat = i % room_size;
+    added.topic = fmt::format("room:{}", i / room_size);
+    if (by == carrier::updates) added.last_seen_us.resize(room_size);
     poller_.add(added.connection.fd(), i);
     added.connection.output = upgrade_request;
     flush(added);
-    if (size() % 250 != 0 && size() != total) continue; // stay within the listen backlog
-    receive_until([&] { return upgraded_ == size() || counts.closed != 0; }, setup_timeout);
+    if (size() % 250 != 0 && size() != clients) continue; // stay within the listen backlog
+    receive_until([&] { return upgraded_ == size() || counts.faults != 0; }, setup_timeout);
     if (upgraded_ != size())
       throw std::runtime_error(
           fmt::format("only {} of {} connections were upgraded", upgraded_, size()));
   }
-}
-
-void crowd::send_joins() {
-  for (auto& x : clients_) {
-    append_frame(x.connection.output,
-                 fmt::format(R"(["1","@j{0}","{1}","phx_join",{{"key":"{1}/{2}"}}])", now_us(),
-                             x.topic, x.seat),
-                 stream::role::client);
-    flush(x);
-  }
+  join_and_settle();
 }
 
 void crowd::join_and_settle() {
-  send_joins();
-  const auto total = static_cast<std::int64_t>(size());
-  receive_until([&] { return counts.joins.count() + counts.errors >= total; }, setup_timeout);
-  if (counts.joins.count() != total)
-    throw std::runtime_error(
-        fmt::format("only {} of {} joins succeeded", counts.joins.count(), total));
-  settle(one_second / 5, setup_timeout);
-  counts = {};
-}
-
-std::int64_t crowd::settle(std::int64_t quiet_us, std::int64_t timeout_us) {
-  auto bytes = counts.bytes;
-  auto last = now_us();
-  receive_until(
-      [&] {
-        if (std::exchange(bytes, counts.bytes) != counts.bytes) last = now_us();
-        return now_us() - last >= quiet_us;
-      },
-      timeout_us);
-  return last;
-}
-
-void crowd::send_cursors(std::size_t index, std::int64_t count) {
-  auto& sender = clients_[index];
-  if (!sender.connection.output.empty() || sender.connection.closed()) {
-    counts.held_back += count;
-    return;
-  }
-  for (std::int64_t i = 0; i < count; ++i) {
-    sender.last_sent_us = std::max(now_us(), sender.last_sent_us + 1);
-    append_frame(sender.connection.output,
-                 fmt::format(R"(["1","{}","{}","{}",{{"x":412,"y":977,{}}}])", ++counts.sent,
-                             sender.topic, plan_.by == carrier::events ? "cursor" : "update",
-                             cursor_stamp(sender.last_sent_us, sender.seat)),
+  for (auto& x : clients_) {
+    append_frame(x.connection.output,
+                 fmt::format(R"(["1","@j","{0}","phx_join",{{"key":"{0}/{1}"}}])", x.topic, x.seat),
                  stream::role::client);
+    flush(x);
   }
+  receive_until([&] { return joined_ == size() || counts.faults != 0; }, setup_timeout);
+  if (joined_ != size())
+    throw std::runtime_error(fmt::format("only {} of {} joins succeeded", joined_, size()));
+  receive_until([&] { return now_us() - last_read_us_ >= one_second / 5; }, setup_timeout);
+}
+
+void crowd::send_cursor(client& sender) {
+  if (!sender.connection.output.empty() || sender.connection.closed()) return;
+  sender.last_sent_us = std::max(now_us(), sender.last_sent_us + 1);
+  append_frame(sender.connection.output,
+               fmt::format(R"(["1","{}","{}","{}",{{"x":412,"y":977,"{}{}}}])", ++counts.sent,
+                           sender.topic, by_ == carrier::events ? "cursor" : "update", cursor_mark,
+                           sender.last_sent_us * seats + static_cast<std::int64_t>(sender.seat)),
+               stream::role::client);
   flush(sender);
 }
 
-void crowd::send_heartbeat(std::size_t index) {
-  auto& sender = clients_[index];
-  const bool idle = sender.connection.output.empty();
-  append_frame(sender.connection.output,
-               fmt::format(R"([null,"@h{}","phoenix","heartbeat",{{}}])", now_us()),
-               stream::role::client);
-  ++counts.heartbeats_sent;
-  if (idle) flush(sender);
-}
-
-void crowd::run(double hz, std::int64_t duration_us) {
-  const auto rate = hz * static_cast<double>(size());
-  const auto batch = std::ceil(rate / max_writes_per_second);
+void crowd::run(std::int64_t duration_us) {
   std::size_t stride = 7919; // consecutive senders are in different rooms
   while (std::gcd(stride, size()) != 1) ++stride;
   const auto start = now_us();
   std::size_t writes = 0;
-  std::size_t heartbeats = 0;
   for (std::int64_t elapsed = 0; elapsed < duration_us; elapsed = now_us() - start) {
-    const auto due = static_cast<std::size_t>(static_cast<double>(elapsed) / 1e6 * rate / batch);
+    const auto due = static_cast<std::size_t>(elapsed * hz) * size() / one_second;
     // A generator that is behind must still read.
     for (const auto end = std::min(due, writes + 512); writes < end; ++writes)
-      send_cursors(writes * stride % size(), static_cast<std::int64_t>(batch));
-    if (heartbeats < static_cast<std::size_t>(elapsed * 10 / one_second))
-      send_heartbeat(heartbeats++ * stride % size());
+      send_cursor(clients_[writes * stride % size()]);
     receive(writes < due ? 0 : 1);
   }
+  const auto complete = [&] { return counts.delivered >= expected(); };
+  for (int i = 0; i < 10 && !receive_until(complete, one_second / 10); ++i)
+    if (by_ == carrier::updates && current_share() == 1) return;
 }
 
 bool crowd::receive_until(const std::function<bool()>& done, std::int64_t timeout_us) {
@@ -145,16 +95,8 @@ bool crowd::receive_until(const std::function<bool()>& done, std::int64_t timeou
   return true;
 }
 
-void crowd::drain() {
-  const auto complete = [&] {
-    return counts.delivered >= expected() && counts.heartbeats.count() >= counts.heartbeats_sent;
-  };
-  for (int i = 0; i < 10 && !receive_until(complete, one_second / 10); ++i)
-    if (plan_.by == carrier::updates && current_share() == 1) return;
-}
-
 std::int64_t crowd::expected() const {
-  return counts.sent * static_cast<std::int64_t>(plan_.room_size - 1);
+  return counts.sent * static_cast<std::int64_t>(room_size - 1);
 }
 
 double crowd::current_share() const {
@@ -166,7 +108,7 @@ double crowd::current_share() const {
           && listener.last_seen_us[seat] == clients_[i - listener.seat + seat].last_sent_us)
         ++current;
   }
-  return static_cast<double>(current) / static_cast<double>(size() * (plan_.room_size - 1));
+  return static_cast<double>(current) / static_cast<double>(size() * (room_size - 1));
 }
 
 void crowd::flush(client& sender) {
@@ -190,20 +132,18 @@ void crowd::read(client& reader) {
     }
   }
   if (reader.upgraded) {
-    const auto now = now_us();
-    const auto before = input.size();
+    last_read_us_ = now_us();
     while (!input.empty() && input.front() != close_frame) {
       const auto text = take_frame(input);
       if (!text) break;
-      count_frame(reader, *text, now);
+      count_frame(reader, *text, last_read_us_);
     }
     if (!input.empty() && input.front() == close_frame) reader.connection.mark_closed();
-    counts.bytes += static_cast<std::int64_t>(before - input.size());
   }
   reader.connection.keep(input);
   if (reader.connection.closed()) {
     poller_.remove(reader.connection.fd());
-    ++counts.closed;
+    ++counts.faults;
   }
 }
 
@@ -211,18 +151,14 @@ void crowd::count_frame(client& reader, std::string_view text, std::int64_t now)
   const auto at = text.find('@');
   const auto mark = at == std::string_view::npos ? std::string_view{} : text.substr(at);
   if (mark.starts_with(cursor_mark)) {
-    if (plan_.by == carrier::events)
+    if (by_ == carrier::events)
       count_cursor(mark.substr(cursor_mark.size()), now);
     else
       count_updates(reader, mark, now);
-  } else if (contains(text, "missed\"")) {
-    ++counts.notices;
-  } else if (contains(text, "error\"")) {
-    ++counts.errors;
-  } else if (mark.starts_with("@h")) {
-    counts.heartbeats.add(now - leading_number(mark.substr(2)));
+  } else if (contains(text, "missed\"") || contains(text, "error\"")) {
+    ++counts.faults;
   } else if (mark.starts_with("@j")) {
-    counts.joins.add(now - leading_number(mark.substr(2)));
+    ++joined_;
   }
 }
 

@@ -14,69 +14,25 @@ constexpr std::int64_t one_second = 1'000'000;
 /// How a cursor is sent: as an event, or as the meta of the sender's presence.
 enum class carrier { events, updates };
 
-/// Which gateway a client uses.
-enum class placement {
-  spread,  ///< The members of each room take the gateways in turn.
-  by_room, ///< All members of a room use the same gateway.
-};
-
-struct crowd_plan {
-  std::size_t rooms = 1;
-  std::size_t room_size = 1;
-  carrier by = carrier::events;
-  placement place = placement::spread;
-  bool tls = false;
-  int receive_buffer = 0; ///< `SO_RCVBUF` of each client, or 0 for the default.
-  std::string topic_prefix = "room:";
-};
-
-/// What the clients have sent and received since the last reset.
+/// What the clients have sent and received since they all joined.
 struct tally {
   std::int64_t sent = 0;
-  std::int64_t held_back = 0; ///< Cursors that were not sent, because the socket was full.
   std::int64_t delivered = 0; ///< Cursors of others, counted once per listener.
-  std::int64_t bytes = 0;
-  std::int64_t errors = 0;  ///< Replies with the status `error`.
-  std::int64_t notices = 0; ///< Messages that tell a client that it has missed events.
-  std::int64_t closed = 0;
-  std::int64_t heartbeats_sent = 0;
-  histogram ages; ///< Of a sample of the delivered cursors.
-  histogram heartbeats;
-  histogram joins;
+  std::int64_t faults = 0;    ///< Error replies, notices of missed events, and closed connections.
+  histogram ages;             ///< Of a sample of the delivered cursors.
 };
-
-/// Returns the JSON field that marks a cursor with the time and the sender's seat in its room.
-std::string cursor_stamp(std::int64_t at_us, std::size_t seat);
 
 class crowd {
 public:
-  static constexpr std::size_t max_room_size = 10'000;
+  static constexpr std::size_t room_size = 30;
+  static constexpr std::int64_t hz = 20; ///< Cursors per client and second.
 
-  /// Connects all clients, and waits for their WebSocket upgrades.
-  crowd(crowd_plan plan, const std::vector<std::uint16_t>& ports);
+  /// Connects and joins all clients, and waits until the presence lists have stopped changing.
+  crowd(std::size_t clients, carrier by, std::uint16_t port);
 
-  /// Sends all joins at once. The key of a client is its topic, a slash and its seat.
-  void send_joins();
-
-  /// Joins, waits until the presence lists have stopped changing, and resets the tally.
-  void join_and_settle();
-
-  /// Receives until nothing has arrived for `quiet_us`. Returns when the last bytes arrived.
-  std::int64_t settle(std::int64_t quiet_us, std::int64_t timeout_us);
-
-  /// Sends `count` cursors of one client in one write.
-  void send_cursors(std::size_t index, std::int64_t count = 1);
-  void send_heartbeat(std::size_t index);
-
-  /// Lets each client send `hz` cursors per second, evenly spaced. Ten heartbeats per second are
-  /// sent by the clients in turn.
-  void run(double hz, std::int64_t duration_us);
-
-  /// Receives until `done` returns true. Returns false after the timeout.
-  bool receive_until(const std::function<bool()>& done, std::int64_t timeout_us);
-
-  /// Receives until everything has arrived that can be expected, for at most a second.
-  void drain();
+  /// Lets each client send its cursors, evenly spaced. Then receives until everything has arrived
+  /// that can be expected, for at most a second.
+  void run(std::int64_t duration_us);
 
   /// The deliveries that the cursors of the tally ask for.
   std::int64_t expected() const;
@@ -84,13 +40,11 @@ public:
   /// For updates: the share of the pairs of listener and sender with the sender's last cursor.
   double current_share() const;
 
-  std::size_t size() const { return clients_.size(); }
-
   tally counts;
 
 private:
   struct client {
-    client(int fd, const tls_context& tls) : connection(fd, tls, stream::role::client) {}
+    explicit client(int fd) : connection(fd) {}
     stream connection;
     bool upgraded = false;
     std::size_t seat = 0;
@@ -99,6 +53,12 @@ private:
     std::vector<std::int64_t> last_seen_us; ///< By the sender's seat; only for updates.
   };
 
+  std::size_t size() const { return clients_.size(); }
+  /// Sends all joins at once. The key of a client is its topic, a slash and its seat.
+  void join_and_settle();
+  void send_cursor(client& sender);
+  /// Receives until `done` returns true. Returns false after the timeout.
+  bool receive_until(const std::function<bool()>& done, std::int64_t timeout_us);
   void receive(int timeout_ms);
   void read(client& reader);
   void count_frame(client& reader, std::string_view text, std::int64_t now);
@@ -106,12 +66,14 @@ private:
   void count_cursor(std::string_view digits, std::int64_t now);
   void flush(client& sender);
 
-  crowd_plan plan_;
+  carrier by_;
   poller poller_;
   std::deque<client> clients_;
   std::vector<client*> unflushed_;
   std::vector<char> buffer_;
   std::size_t upgraded_ = 0;
+  std::size_t joined_ = 0;
+  std::int64_t last_read_us_ = 0;
 };
 
 } // namespace fanout

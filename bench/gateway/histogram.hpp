@@ -18,7 +18,6 @@ public:
     max_us_ = std::max(max_us_, us);
   }
 
-  std::int64_t count() const { return count_; }
   double max_ms() const { return static_cast<double>(max_us_) / 1e3; }
 
   /// Returns the duration that `share` of the values do not exceed, or 0 without values.

@@ -1,129 +1,92 @@
-// rollcall_fanout_bench: the gateway under load, beside a bare relay.
+// rollcall_fanout_bench [SECONDS [CLIENTS...]]: a gateway under a steady load of cursors, beside a
+// bare relay. It prints "NAME VALUE" for each result. bench/README.md explains the names.
+#include "bench/gateway/crowd.hpp"
 #include "bench/gateway/relay.hpp"
-#include "bench/gateway/rows.hpp"
+#include "program/process/child_process.hpp"
 
-#include <boost/program_options.hpp>
 #include <fmt/format.h>
 
 #include <csignal>
-#include <fnmatch.h>
+#include <ctime>
 #include <iostream>
+#include <stdexcept>
 #include <sys/resource.h>
+#include <unistd.h>
 
 namespace fanout {
 
 namespace {
 
-namespace po = boost::program_options;
+using rollcall::tool::child_process;
 
-constexpr auto short_rows = {"cursors/600/*/1", "cursors/1800/*/plain", "overload/events",
-                             "scaling/*/4", "scaling/bystander"};
-
-po::options_description describe_options(settings& given, std::vector<std::string>& patterns) {
-  po::options_description options{"Usage: rollcall_fanout_bench [options] [ROW...]\n"
-                                  "ROW is the name of a row or its first parts, and may contain *",
-                                  100};
-  const auto number = [](auto& value) { return po::value(&value)->default_value(value); };
-  auto add = options.add_options();
-  add("help", "print this help");
-  add("list", "print the names of the chosen rows");
-  add("only", po::value(&patterns), "the same as ROW");
-  add("short", "run fewer and shorter rows");
-  add("program", po::value(&given.server.program), "path of rollcall (default: of this build)");
-  add("gateway-arg", po::value(&given.server.gateway_args),
-      "pass an argument to each gateway, as in --gateway-arg=--pool-size=2");
-  add("port", po::value(&given.server.port), "measure the running server on this loopback port");
-  add("pid", po::value(&given.server.pid), "the process ID of that server");
-  add("floor", po::value(&given.server.floor_program),
-      "compare with this program, which must behave like --relay");
-  add("no-floor", "do not measure the floor");
-  add("seconds", number(given.seconds), "duration of a steady load");
-  add("hz", number(given.hz), "cursors per client and second");
-  add("rooms", po::value(&given.rooms), "number of rooms, instead of the row's");
-  add("room-size", po::value(&given.room_size), "clients per room, instead of the row's");
-  add("overload-seconds", number(given.overload_seconds), "duration of the overload");
-  add("overload-factor", number(given.overload_factor), "the overload, in times the best rate");
-  add("receive-buffer", number(given.overload_receive_buffer),
-      "SO_RCVBUF of the clients under overload; 0: the system's default");
-  add("best-rate", po::value(&given.best_rate), "deliveries per second (default: measured)");
-  add("relay", "run the bare relay, and print its address");
-  add("http-cert", po::value<std::string>(), "certificate of the relay");
-  add("http-key", po::value<std::string>(), "private key of the relay");
-  return options;
+/// Returns the CPU time that all threads of a process have used.
+double cpu_seconds_of(pid_t pid) {
+  clockid_t clock = 0;
+  timespec used{};
+  if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &used) != 0)
+    throw std::runtime_error(fmt::format("process {} is not running", pid));
+  return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) / 1e9;
 }
 
-void check_settings(const settings& given) {
-  if ((given.server.port == 0) != (given.server.pid == 0))
-    throw std::runtime_error("--port and --pid must be given together");
-  if (given.room_size == 1 || given.room_size > crowd::max_room_size)
-    throw std::runtime_error(fmt::format("--room-size must be 2 to {}", crowd::max_room_size));
-  if (!(given.seconds > 0 && given.hz > 0 && given.overload_seconds > 0 && given.overload_factor > 0
-        && given.best_rate >= 0))
-    throw std::runtime_error("durations and rates must be positive");
+/// Returns the port that a server names in its first line.
+std::uint16_t port_of(child_process& server) {
+  if (!server.failure().empty()) throw std::runtime_error(server.failure());
+  constexpr std::string_view prefix = R"("http":"127.0.0.1:)";
+  std::string line;
+  server.read_line(line, std::chrono::minutes{1});
+  const auto at = line.find(prefix);
+  if (at == std::string::npos) throw std::runtime_error("the server did not print its address");
+  return static_cast<std::uint16_t>(std::stoi(line.substr(at + prefix.size())));
 }
 
-std::vector<row> choose_rows(const settings& given, const std::vector<std::string>& patterns) {
-  std::vector<row> rows;
-  add_cursor_rows(rows);
-  add_overload_rows(rows);
-  add_scaling_rows(rows);
-  std::erase_if(rows, [&](const row& x) {
-    if (given.server.port != 0 && x.gateways > 1) return true;
-    return !patterns.empty() && std::none_of(patterns.begin(), patterns.end(), [&](const auto& p) {
-      return fnmatch(p.c_str(), x.name.c_str(), FNM_LEADING_DIR) == 0;
-    });
-  });
-  if (rows.empty()) throw std::runtime_error("no row matches: --list prints their names");
-  return rows;
+/// Starts a server, and prints the results of one load with `prefix` before each name.
+void measure(const std::string& prefix, const std::vector<std::string>& command, std::size_t size,
+             carrier by, std::int64_t seconds) {
+  child_process server{command};
+  crowd clients{size, by, port_of(server)};
+  const auto server_before = cpu_seconds_of(server.pid());
+  const auto generator_before = cpu_seconds_of(getpid());
+  clients.run(seconds * one_second);
+  const auto generator_cpu = cpu_seconds_of(getpid()) - generator_before;
+  const auto server_cpu = cpu_seconds_of(server.pid()) - server_before;
+  const auto& counts = clients.counts;
+  if (counts.delivered == 0) throw std::runtime_error("nothing was delivered");
+  const auto print = [&](const char* name, auto dividend, auto divisor) {
+    fmt::print("{}{} {:.2f}\n", prefix, name,
+               static_cast<double>(dividend) / static_cast<double>(divisor));
+  };
+  print("percent", 100 * counts.delivered, clients.expected());
+  print("percent_sent", 100 * counts.sent, static_cast<std::int64_t>(size) * crowd::hz * seconds);
+  if (by == carrier::updates) print("percent_current", 100 * clients.current_share(), 1);
+  print("cpu_us", server_cpu * 1e6, counts.delivered);
+  print("p99_ms", counts.ages.quantile_ms(0.99), 1);
+  print("generator_cores", generator_cpu, seconds);
+  print("faults", counts.faults, 1);
+  std::fflush(stdout);
 }
 
-/// Returns whether every row could be measured.
-bool run_rows(const settings& given, const std::vector<row>& rows) {
-  bool complete = true;
-  for (const auto& x : rows) {
-    try {
-      fmt::print("{:<29} {}\n", x.name, x.measure(given));
-    } catch (const std::exception& error) {
-      fmt::print("{:<29} failed: {}\n", x.name, error.what());
-      complete = false;
-    }
-    std::fflush(stdout);
+std::size_t positive_number(const std::string& word) {
+  if (word.empty() || word[0] == '0' || word.find_first_not_of("0123456789") != std::string::npos)
+    throw std::runtime_error("the arguments must be positive numbers: [SECONDS [CLIENTS...]]");
+  return std::stoul(word);
+}
+
+void measure_all(const std::vector<std::string>& words) {
+  const auto seconds = static_cast<std::int64_t>(words.empty() ? 2 : positive_number(words[0]));
+  std::vector<std::size_t> sizes;
+  for (std::size_t i = 1; i < words.size(); ++i) sizes.push_back(positive_number(words[i]));
+  if (sizes.empty()) sizes = {150, 600, 1800};
+  const std::vector<std::string> gateway{ROLLCALL_PROGRAM, "gateway", "--name=g0", "--no-input",
+                                         "--log-level=error"};
+  for (const auto size : sizes) {
+    if (size % crowd::room_size != 0)
+      throw std::runtime_error(fmt::format("CLIENTS must be a multiple of {}", crowd::room_size));
+    // The relay does the same for events and updates, so it runs once.
+    measure(fmt::format("{}/events/relay_", size), {"/proc/self/exe", "--relay"}, size,
+            carrier::events, seconds);
+    measure(fmt::format("{}/events/", size), gateway, size, carrier::events, seconds);
+    measure(fmt::format("{}/updates/", size), gateway, size, carrier::updates, seconds);
   }
-  return complete;
-}
-
-int run_command(int argc, char** argv) {
-  settings given;
-  given.server.program = ROLLCALL_PROGRAM;
-  given.server.floor_program = "/proc/self/exe";
-  std::vector<std::string> patterns;
-  const auto options = describe_options(given, patterns);
-  po::positional_options_description positional;
-  positional.add("only", -1);
-  po::variables_map values;
-  po::store(po::command_line_parser{argc, argv}.options(options).positional(positional).run(),
-            values);
-  po::notify(values);
-  const auto has = [&](const char* name) { return values.count(name) != 0; };
-  if (has("help")) {
-    std::cout << options;
-    return 0;
-  }
-  if (has("relay"))
-    run_relay(has("http-cert") && has("http-key") ? server_tls(
-                  values["http-cert"].as<std::string>(), values["http-key"].as<std::string>())
-                                                  : nullptr);
-  if (has("short")) {
-    if (patterns.empty()) patterns.assign(short_rows.begin(), short_rows.end());
-    if (values["seconds"].defaulted()) given.seconds = 1;
-    if (values["overload-seconds"].defaulted()) given.overload_seconds = 5;
-  }
-  given.with_floor = !has("no-floor");
-  check_settings(given);
-  const auto rows = choose_rows(given, patterns);
-  if (!has("list")) return run_rows(given, rows) ? 0 : 1;
-  for (const auto& x : rows) fmt::print("{}\n", x.name);
-  return 0;
 }
 
 } // namespace
@@ -137,9 +100,10 @@ int main(int argc, char** argv) {
     setrlimit(RLIMIT_NOFILE, &files);
   }
   try {
-    return fanout::run_command(argc, argv);
+    if (argc == 2 && std::string_view{argv[1]} == "--relay") fanout::run_relay();
+    fanout::measure_all({argv + 1, argv + argc});
   } catch (const std::exception& error) {
     std::cerr << "rollcall_fanout_bench: " << error.what() << '\n';
-    return 2;
+    return 1;
   }
 }

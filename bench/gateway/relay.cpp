@@ -1,5 +1,7 @@
 #include "bench/gateway/relay.hpp"
 
+#include "bench/gateway/stream.hpp"
+
 #include <fmt/format.h>
 
 #include <cstdio>
@@ -13,7 +15,7 @@ namespace {
 
 class relay {
 public:
-  explicit relay(tls_context tls) : tls_(std::move(tls)) {
+  relay() {
     sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
     socklen_t size = sizeof address;
     auto* generic = reinterpret_cast<sockaddr*>(&address);
@@ -37,7 +39,7 @@ public:
 
 private:
   struct member {
-    member(int fd, const tls_context& tls) : connection(fd, tls, stream::role::server) {}
+    explicit member(int fd) : connection(fd) {}
     stream connection;
     bool upgraded = false;
     std::vector<member*>* room = nullptr;
@@ -48,7 +50,7 @@ private:
   void accept_all() {
     for (int fd = 0; (fd = accept(listener_, nullptr, nullptr)) >= 0;) {
       poller_.add(fd, members_.size());
-      members_.emplace_back(fd, tls_);
+      members_.emplace_back(fd);
     }
   }
 
@@ -72,8 +74,6 @@ private:
       sender.room = &rooms_[std::string{topic.substr(0, topic.find(','))}];
       sender.room->push_back(&sender);
       send(sender, frame_);
-    } else if (text.starts_with("[null")) {
-      send(sender, frame_);
     } else {
       for (auto* listener : *sender.room)
         if (listener != &sender) send(*listener, frame_);
@@ -85,7 +85,6 @@ private:
     to.connection.output += bytes;
   }
 
-  tls_context tls_;
   int listener_ = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
   poller poller_;
   std::deque<member> members_;
@@ -97,8 +96,8 @@ private:
 
 } // namespace
 
-void run_relay(const tls_context& tls) {
-  relay server{tls};
+void run_relay() {
+  relay server;
   for (;;) server.turn();
 }
 

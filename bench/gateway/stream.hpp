@@ -1,10 +1,8 @@
-// Non-blocking connections on loopback, plain or with TLS, and WebSocket frames. The load generator
-// and the bare relay both use them.
+// Non-blocking connections on loopback, and WebSocket frames. The load generator and the bare relay
+// both use them.
 #pragma once
 
 #include <cstdint>
-#include <memory>
-#include <openssl/ssl.h>
 #include <optional>
 #include <span>
 #include <string>
@@ -20,22 +18,16 @@ std::int64_t now_us();
 /// Throws an exception with `what` and the text of `errno`.
 [[noreturn]] void throw_errno(const std::string& what);
 
-using tls_context = std::shared_ptr<SSL_CTX>;
-
-/// Returns the context for clients. It does not verify the server.
-tls_context client_tls();
-tls_context server_tls(const std::string& cert_file, const std::string& key_file);
-
 /// Returns a socket that is connected to this port of 127.0.0.1.
-int connect_to(std::uint16_t port, int receive_buffer = 0);
+int connect_to(std::uint16_t port);
 
 /// A connection with a send buffer.
 class stream {
 public:
   enum class role { client, server };
 
-  /// Takes ownership of `fd`. The connection is plain if `tls` is null.
-  stream(int fd, const tls_context& tls, role side);
+  /// Takes ownership of `fd`.
+  explicit stream(int fd);
   stream(const stream&) = delete;
   stream& operator=(const stream&) = delete;
   ~stream();
@@ -56,10 +48,7 @@ public:
   std::string output;
 
 private:
-  void check_tls_error(int result);
-
   int fd_;
-  SSL* tls_ = nullptr;
   bool closed_ = false;
   std::string kept_;
 };
@@ -109,14 +98,5 @@ inline std::optional<std::string_view> take_frame(std::span<char>& input) {
 inline bool contains(std::string_view text, std::string_view part) {
   return text.find(part) != std::string_view::npos;
 }
-
-struct http_response {
-  int status = 0; ///< 0 if no response came in time.
-  std::string text;
-};
-
-/// Sends one plain HTTP request on a new connection, and waits for the response.
-http_response http_request(std::uint16_t port, std::string_view method_and_path,
-                           std::string_view body, std::int64_t timeout_us);
 
 } // namespace fanout
