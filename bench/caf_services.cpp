@@ -4,8 +4,7 @@
 // sessions/N: N actors start at once, and join. `time` lasts until all are listed.
 // followers/N: N members join a room one by one, and follow it. `cpu` is the CPU time of the
 // process, and `memory` is the heap in use at the end.
-// marks/N: in a room of N with one subscriber, members leave, join and update. `cpu` compares a
-// subscriber that gets `first` and `last` with one that has turned them off.
+#include "bench/rows.hpp"
 #include "rollcall/service.hpp"
 
 #include <benchmark/benchmark.h>
@@ -15,23 +14,10 @@
 #include <ctime>
 #include <map>
 #include <thread>
-#ifdef __GLIBC__
-#  include <malloc.h>
-#endif
 
 namespace {
 
 using service_costs = std::map<std::string, double>;
-
-/// Returns 0 without glibc.
-double service_heap_bytes() {
-#ifdef __GLIBC__
-  const auto heap = mallinfo2();
-  return static_cast<double>(heap.uordblks + heap.hblkhd);
-#else
-  return 0;
-#endif
-}
 
 struct service_round {
   rollcall::config settings;
@@ -91,7 +77,7 @@ service_costs fill_room(std::size_t count, bool is_plain) {
         [&seen](const rollcall::state_msg& state) { seen += state.presences.size(); },
         [&seen](const rollcall::diff_msg& diff) { seen += diff.changes->front().joins.size(); }};
   };
-  const auto heap = service_heap_bytes();
+  const auto heap = rollcall::bench::heap_in_use();
   const auto start = std::clock();
   for (std::size_t members = 1; members <= count; ++members) {
     round.actors.push_back(round.system.spawn(member));
@@ -99,33 +85,8 @@ service_costs fill_room(std::size_t count, bool is_plain) {
   }
   static_cast<void>(round.lobby->stats());
   service_costs costs{{"cpu", static_cast<double>(std::clock() - start)},
-                      {"memory", service_heap_bytes() - heap}};
+                      {"memory", rollcall::bench::heap_in_use() - heap}};
   static_cast<void>(round.lobby->stop()); // The members must not see each other leave.
-  end_actors(round);
-  return costs;
-}
-
-service_costs churn_room(std::size_t count, bool is_plain) {
-  service_round round;
-  const auto& lobby = *round.lobby;
-  round.actors.push_back(round.system.spawn([]() -> caf::behavior {
-    return {[](const rollcall::state_msg&) {}, [](const rollcall::diff_msg&) {}};
-  }));
-  const auto who = round.actors.back().address();
-  std::vector<std::string> keys(count);
-  for (std::size_t i = 0; i < count; ++i) keys[i] = std::to_string(i);
-  lobby.track_many(who, "room", keys).value();
-  lobby.subscribe_actor(who, {rollcall::selection::topic, "room", !is_plain}).value();
-  const auto shard = lobby.shard(0);
-  const auto start = std::clock();
-  for (std::size_t i = 1; i <= 20'000; ++i) {
-    const auto& key = keys[i * 7919 % count];
-    rollcall::compat::anon_send(shard, rollcall::untrack_msg{who, "room", key});
-    rollcall::compat::anon_send(shard, rollcall::track_msg{who, "room", key});
-    rollcall::compat::anon_send(shard, rollcall::update_msg{who, "room", key, {}});
-    if (i % 20 == 0) static_cast<void>(lobby.stats()); // The subscriber must not fall behind.
-  }
-  service_costs costs{{"cpu", static_cast<double>(std::clock() - start)}};
   end_actors(round);
   return costs;
 }
@@ -145,6 +106,5 @@ void service(benchmark::State& state, service_costs (*measure)(std::size_t, bool
 }
 BENCHMARK_CAPTURE(service, sessions, start_sessions)->Arg(100'000)->Iterations(5);
 BENCHMARK_CAPTURE(service, followers, fill_room)->Arg(2000)->Iterations(3);
-BENCHMARK_CAPTURE(service, marks, churn_room)->Arg(100)->Arg(10'000)->Iterations(9);
 
 } // namespace

@@ -1,4 +1,4 @@
-// encode_entry, decode_entry: a join in a frame of 100. wire_join, wire_leave: its bytes, that is
+// wire_join, wire_leave: the bytes of a change in a frame of 100, that is
 // the whole frame / 100, uncompressed.
 #include "bench/population.hpp"
 #include "bench/rows.hpp"
@@ -22,27 +22,6 @@ cluster::frame frame_of(const crdt::store& own, crdt::clock_value from) {
   f.deltas.push_back(std::move(*piece));
   return f;
 }
-
-void encode_entry(benchmark::State& state) {
-  const auto own = make_owner(entries);
-  const auto frame = frame_of(own, 0);
-  while (state.KeepRunningBatch(entries)) {
-    auto bytes = cluster::encode(frame);
-    benchmark::DoNotOptimize(bytes);
-  }
-}
-BENCHMARK(encode_entry)->UseRealTime();
-
-void decode_entry(benchmark::State& state) {
-  const auto own = make_owner(entries);
-  const auto bytes = cluster::encode(frame_of(own, 0));
-  const limits bounds;
-  while (state.KeepRunningBatch(entries)) {
-    auto decoded = cluster::decode(bytes, bounds);
-    benchmark::DoNotOptimize(decoded);
-  }
-}
-BENCHMARK(decode_entry)->UseRealTime();
 
 void report_bytes(benchmark::State& state, const std::string& frame) {
   for (auto _ : state) benchmark::DoNotOptimize(frame.data());

@@ -73,7 +73,7 @@ std::vector<double> read_numbers(tool::child_process& process) {
   return {std::istream_iterator<double>{words}, {}};
 }
 
-enum class traffic : std::uint8_t { joins, messages, both };
+enum class traffic : std::uint8_t { joins, messages };
 
 /// The sending node, in this process, and the receiving processes.
 class delay_cluster {
@@ -161,56 +161,33 @@ private:
   std::size_t keys_ = 0;
 };
 
-struct delay_load {
-  std::size_t rate;
-  std::size_t joins;
-  double max_ratio; ///< The target for the median with two nodes and one shard. 0: none.
-};
-
-void add_delay_rows(const std::string& name, const delay_cluster::delays& measured,
-                    double max_ratio, results& out) {
-  out.add(name + "_rate", measured.rate, "1/s");
-  for (const int percent : {50, 99}) {
-    const auto track = quantile(measured.track, percent / 100.);
-    const auto bare = quantile(measured.bare, percent / 100.);
-    const auto target = percent == 50 ? max_ratio : 2 * max_ratio;
-    out.add(fmt::format("{}_track_p{}", name, percent), track, "us");
-    out.add(fmt::format("{}_bare_p{}", name, percent), bare, "us");
-    out.add(fmt::format("{}_ratio_p{}", name, percent), track / bare, "x",
-            target > 0 ? std::optional{target} : std::nullopt);
-  }
+void print_delays(const std::string& name, const delay_cluster::delays& measured) {
+  print_figure(name + "_rate", measured.rate);
+  for (const auto& [what, delays] : {std::pair{"track", &measured.track}, {"bare", &measured.bare}})
+    for (const int percent : {50, 99})
+      print_figure(fmt::format("{}_{}_p{}_ns", name, what, percent),
+                   quantile(*delays, percent / 100.) * 1e3);
 }
 
 } // namespace
 
-void delay_over_rate(const sizes& n, results& out) {
+void delay_over_rate(const sizes& n) {
   const auto scaled = [&n](std::size_t count) {
     return std::max<std::size_t>(1, count * static_cast<std::size_t>(n.delay_percent) / 100);
   };
   for (const auto& [nodes, shards] :
        {std::pair{2U, 1U}, {2U, 8U}, {4U, 1U}, {10U, 1U}, {20U, 1U}}) {
     const auto name = fmt::format("delay_{}n{}s_", nodes, shards);
-    const bool is_large = nodes > 4; // Its shards collect changes, so it has no target.
-    const bool is_smallest = nodes == 2 && shards == 1;
     delay_cluster processes{nodes, shards};
     processes.measure(500, 200); // This warms up the caches and the allocator.
-    for (const auto& load : {delay_load{10, 150, 2},
-                             {50, 400, 2},
-                             {500, 1500, 2},
-                             {5000, 10'000, 5},
-                             {20'000, 40'000, 0}}) {
-      if (load.max_ratio == 0 && !is_smallest) continue;
-      if (is_large && load.rate != 50 && load.rate != 500) continue;
-      const auto max_ratio = load.max_ratio * (is_smallest ? 1 : 2);
-      add_delay_rows(name + std::to_string(load.rate),
-                     processes.measure(load.rate, scaled(load.joins)), is_large ? 0 : max_ratio,
-                     out);
+    for (const auto& [rate, joins] :
+         {std::pair{10U, 150U}, {50U, 400U}, {500U, 1500U}, {5000U, 10'000U}, {20'000U, 40'000U}}) {
+      if (rate == 20'000 && (nodes != 2 || shards != 1)) continue;
+      if (nodes > 4 && rate != 50 && rate != 500) continue;
+      print_delays(name + std::to_string(rate), processes.measure(rate, scaled(joins)));
     }
-    if (is_large)
-      add_delay_rows(name + "500_mixed", processes.run(traffic::both, 500, scaled(1500)), 0, out);
     constexpr std::size_t burst = 100;
-    add_delay_rows(name + "bursts", processes.measure(10 * burst, scaled(40) * burst, burst), 0,
-                   out);
+    print_delays(name + "bursts", processes.measure(10 * burst, scaled(40) * burst, burst));
   }
 }
 

@@ -5,8 +5,8 @@
 //     rollcall_cluster_bench --only burst --only late_join
 //     rollcall_cluster_bench --only crowd --nodes 100
 //
-// Except in `delay`, the times include both pipes and the JSON. Progress goes to stderr, a table to
-// stdout, with a JSON line at its end.
+// Except in `delay`, the times include both pipes and the JSON. It prints "NAME VALUE" for each
+// result.
 #include "bench/cluster/scenarios.hpp"
 #include "program/settings/command_line.hpp"
 
@@ -25,10 +25,10 @@ namespace {
 namespace po = boost::program_options;
 using namespace rollcall::bench;
 
-using scenario = void (*)(const sizes&, results&);
+using scenario = void (*)(const sizes&);
 const std::vector<std::pair<std::string, scenario>> scenarios{
-    {"propagation", propagation}, {"delay", delay_over_rate}, {"burst", burst},
-    {"late_join", late_join},     {"crowd", crowd},           {"quiet_crowd", quiet_crowd}};
+    {"delay", delay_over_rate}, {"burst", burst}, {"late_join", late_join},
+    {"crowd", crowd}, {"quiet_crowd", quiet_crowd}};
 
 void check(const char* name, std::int64_t x, std::int64_t least, std::int64_t most) {
   if (x < least || x > most) throw po::error{fmt::format("--{} is {} to {}", name, least, most)};
@@ -45,8 +45,7 @@ int main(int argc, char** argv) {
   // clang-format off
   options.add_options()
     ("help", "this text")
-    ("only", po::value(&only)->composing(), "one of propagation, delay, burst, late_join, crowd, quiet_crowd; any number of times")
-    ("joins", size(n.joins), "number of single joins to measure")
+    ("only", po::value(&only)->composing(), "one of delay, burst, late_join, crowd, quiet_crowd; any number of times")
     ("burst", size(n.burst), "number of joins at once")
     ("late", size(n.late), "number of presences for a late joiner")
     ("nodes", size(n.nodes), "number of nodes in the crowd")
@@ -64,7 +63,6 @@ int main(int argc, char** argv) {
       std::cout << options;
       return 0;
     }
-    check("joins", n.joins, 1, 100'000);
     check("burst", n.burst, 1, 1'000'000);
     check("late", n.late, 1, 1'000'000);
     check("delay-percent", n.delay_percent, 1, 1000);
@@ -81,13 +79,8 @@ int main(int argc, char** argv) {
   }
   try {
     if (delay_peer) return run_delay_peer();
-    results all;
-    for (const auto& [name, run] : scenarios) {
-      if (!only.empty() && std::find(only.begin(), only.end(), name) == only.end()) continue;
-      results::progress("-- " + name);
-      run(n, all);
-    }
-    fmt::print("{}{}\n", all.table(), all.json());
+    for (const auto& [name, run] : scenarios)
+      if (only.empty() || std::find(only.begin(), only.end(), name) != only.end()) run(n);
   } catch (const std::exception& e) {
     std::cerr << "rollcall_cluster_bench: " << e.what() << '\n';
     return 1;

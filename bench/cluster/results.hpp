@@ -1,32 +1,20 @@
-// Collects the results: a table for people, one JSON line for programs.
+// Prints the results.
 #pragma once
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstddef>
-#include <optional>
+#include <cstdio>
 #include <string>
 #include <vector>
 
 namespace rollcall::bench {
 
-class results {
-public:
-  /// `most`: the target, if there is one.
-  void add(std::string name, double value, std::string unit, std::optional<double> most = {});
-  /// Prints the progress as a line on stderr.
-  static void progress(const std::string&);
-
-  std::string table() const;
-  std::string json() const;
-
-private:
-  struct row {
-    std::string name, unit;
-    double value;
-    std::optional<double> most;
-  };
-  std::vector<row> rows_;
-};
+inline void print_figure(const std::string& name, double value) {
+  fmt::print("{} {:.5f}\n", name, value);
+  std::fflush(stdout);
+}
 
 /// Returns the value below which that part of the values lies.
 inline double quantile(std::vector<double> x, double q) {

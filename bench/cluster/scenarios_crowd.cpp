@@ -31,7 +31,7 @@ struct member {
 
 class crowd_of {
 public:
-  crowd_of(std::size_t n, results& out) : out_(out), all_(n) {
+  explicit crowd_of(std::size_t n) : all_(n) {
     for (std::size_t i = 0; i < n; ++i) all_[i].name = fmt::format("n{:03}", i);
   }
   /// Kills all nodes at once, since the survivors would keep the host busy with their dials.
@@ -72,11 +72,11 @@ private:
                  }));
     });
   }
-  void add(const char* what, double value, const char* unit, std::optional<double> most = {}) {
-    out_.add(fmt::format("crowd_{}_{}", all_.size(), what), value, unit, most);
+  /// Times are in milliseconds.
+  void add(const char* what, double value) {
+    print_figure(fmt::format("crowd_{}_{}", all_.size(), what), value);
   }
 
-  results& out_;
   std::vector<member> all_;
 };
 
@@ -101,21 +101,11 @@ void crowd_of::start(member& x, const std::string& seed, node::start how) {
 }
 
 void crowd_of::grow() {
-  const auto first = steady::now();
-  auto last = first;
-  for (auto& x : all_) {
-    last = steady::now();
-    start(x, all_[0].address);
-  }
+  for (auto& x : all_) start(x, all_[0].address);
   wait([&] { return whole(); }, "all nodes see all");
-  add("started", ms_since(first) - ms_since(last), "ms");
-  add("all_see_all_after_last_start", ms_since(last), "ms");
-  memory();
-  add("bytes_to_grow", bytes_on_the_wire(running()) / static_cast<double>(all_.size()), "B");
 }
 
 void crowd_of::start_at_once() {
-  const auto from = steady::now();
   start(all_[0], {}); // The others need its port.
   for (auto& x : all_)
     if (!x.process) start(x, all_[0].address, node::start::only);
@@ -124,16 +114,12 @@ void crowd_of::start_at_once() {
     x.address = x.process->address();
   }
   wait([&] { return whole(); }, "all nodes see all");
-  add("started_at_once", ms_since(from), "ms");
-  double cpu_ms = 0;
-  for (auto* x : running()) cpu_ms += usage_of(x->pid()).cpu_ms;
-  add("cpu_to_start", cpu_ms / static_cast<double>(all_.size()), "ms");
 }
 
 void crowd_of::memory() {
   double rss = 0;
   for (auto* x : running()) rss += usage_of(x->pid()).rss_bytes;
-  add("memory", rss / static_cast<double>(all_.size()) / 1e6, "MB");
+  add("memory", rss / static_cast<double>(all_.size()) / 1e6);
 }
 
 void crowd_of::idle(std::int64_t seconds) {
@@ -153,8 +139,8 @@ void crowd_of::idle(std::int64_t seconds) {
   const auto used = cpu() - busy;
   const auto ms = ms_since(from);
   const auto sent = bytes_on_the_wire(running()) - bytes;
-  add("idle_bytes", sent / n / (ms + 200) * 1000, "B/s", 1000);
-  add("idle_cpu", used / n / ms * 100, "%", 0.4);
+  add("idle_bytes", sent / n / (ms + 200) * 1000);
+  add("idle_cpu", used / n / ms * 100);
 }
 
 void crowd_of::joins(std::int64_t n) {
@@ -177,8 +163,7 @@ void crowd_of::joins(std::int64_t n) {
     wait([&] { return heard(i + 1); }, "a join is seen by all");
     took.push_back(ms_since(from));
   }
-  add("join_seen_by_all_p50", quantile(took, .5), "ms", 10);
-  add("join_seen_by_all_p99", quantile(took, .99), "ms", 40);
+  add("join_seen_by_all_p50", quantile(took, .5));
   for (auto* x : running()) x->ask(R"({"op":"unsubscribe","topic":"joins"})");
 }
 
@@ -187,47 +172,39 @@ void crowd_of::kill_one() {
   all_.back().process->kill();
   all_.back().process.reset();
   wait([&] { return whole(); }, "all know of the death of one");
-  add("one_killed_seen_by_all", ms_since(from), "ms");
+  add("one_killed_seen_by_all", ms_since(from));
 }
 
 void crowd_of::restart_one() {
-  const auto again = steady::now();
   start(all_.back(), all_[0].address);
   wait([&] { return whole(); }, "the one that was killed is back");
-  add("one_back_seen_by_all", ms_since(again), "ms");
 }
 
 void crowd_of::kill_half() {
-  const auto from = steady::now();
   for (std::size_t i = 1; i < all_.size(); i += 2) {
     all_[i].process->kill();
     all_[i].process.reset();
   }
   wait([&] { return whole(); }, "half of the nodes know of the death of the others");
-  add("half_killed_seen_by_all", ms_since(from), "ms");
-  auto last = steady::now();
-  for (std::size_t i = 1; i < all_.size(); i += 2) {
-    last = steady::now();
-    start(all_[i], all_[0].address);
-  }
+  for (std::size_t i = 1; i < all_.size(); i += 2) start(all_[i], all_[0].address);
   wait([&] { return whole(); }, "the half that was killed is back");
-  add("half_back_all_see_all_after_last_start", ms_since(last), "ms");
 }
 
 } // namespace
 
-void crowd(const sizes& n, results& out) {
-  crowd_of all{static_cast<std::size_t>(n.nodes), out};
+void crowd(const sizes& n) {
+  crowd_of all{static_cast<std::size_t>(n.nodes)};
   all.grow();
   all.idle(n.crowd_seconds);
+  all.memory();
   all.joins(n.crowd_joins);
   all.kill_one();
   all.restart_one();
   all.kill_half();
 }
 
-void quiet_crowd(const sizes& n, results& out) {
-  crowd_of all{static_cast<std::size_t>(n.nodes), out};
+void quiet_crowd(const sizes& n) {
+  crowd_of all{static_cast<std::size_t>(n.nodes)};
   all.start_at_once();
   all.idle(n.crowd_seconds);
   all.memory();
