@@ -54,7 +54,7 @@ std::string_view in_words(leave_reason x) noexcept {
   case leave_reason::node_left:
     return "its node left";
   case leave_reason::moved:
-    return "it was taken over";
+    return "it moved, because its key was tracked again";
   case leave_reason::node_down:
     return "its node was lost";
   case leave_reason::superseded:

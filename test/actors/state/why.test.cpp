@@ -227,6 +227,9 @@ TEST_CASE("an entry of the journal is described in words") {
   x.what = story_event::left;
   x.cause = story_cause::bye;
   CHECK(to_text(x) == "12:03:01.120 left: a said bye (a#17)");
+  x.cause = story_cause::drain;
+  x.reason = leave_reason::moved;
+  CHECK(to_text(x) == "12:03:01.120 left: it moved, because its key was tracked again (a#17)");
 }
 
 TEST_CASE("a journal file is rotated and bounded, and reports how many entries were dropped") {
