@@ -1,4 +1,4 @@
-// The settings of CAF's scheduler under `rollcall::config`. bench/scheduler measures their effect.
+// The settings of CAF's scheduler under `rollcall::config`.
 #pragma once
 
 #include "cluster/runtime/caf_system.hpp"

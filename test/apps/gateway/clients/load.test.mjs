@@ -1,5 +1,4 @@
-// A gateway that is asked for more than it can serve. The tests check counts and conditions;
-// bench/gateway measures the times.
+// A gateway that is asked for more than it can serve. The tests check counts and conditions.
 import test from "node:test"
 import assert from "node:assert/strict"
 import { gateway, member, metric, named, patience, raw, until, within } from "./harness.mjs"
