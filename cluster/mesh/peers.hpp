@@ -61,7 +61,6 @@ std::vector<cluster::address> in_dialing_order(std::vector<cluster::address>);
 
 using channel_id = std::uint64_t; ///< 0: none
 using peer_key = std::uint64_t;   ///< 0: none
-using notice_limiter = log_throttle;
 
 /// Why a peer is dialed. Each class has slots of its own, so that any number of dead addresses
 /// cannot delay a peer that was just lost.

@@ -147,13 +147,6 @@ std::optional<caf::message> message_of_bytes(caf::actor_system&, std::string_vie
 /// allows no more.
 using down_handler = std::function<void(const caf::actor_addr&, const caf::error&)>;
 
-/// The type of the message by which a monitor reports.
-#if ROLLCALL_CAF_0
-using monitor_signal = caf::down_msg;
-#else
-using monitor_signal = caf::action;
-#endif
-
 template <class Self>
 void set_down_handler([[maybe_unused]] Self* self, [[maybe_unused]] const down_handler& handler) {
 #if ROLLCALL_CAF_0

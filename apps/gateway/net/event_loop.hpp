@@ -25,7 +25,5 @@ using real_timer = boost::asio::basic_waitable_timer<
     std::chrono::steady_clock, boost::asio::wait_traits<std::chrono::steady_clock>, event_loop>;
 using tcp_acceptor = boost::asio::basic_socket_acceptor<boost::asio::ip::tcp, event_loop>;
 using tcp_socket = boost::asio::basic_stream_socket<boost::asio::ip::tcp, event_loop>;
-/// A socket with time limits.
-using tcp_stream = boost::beast::basic_stream<boost::asio::ip::tcp, event_loop>;
 
 } // namespace rollcall::gateway

@@ -340,7 +340,7 @@ TEST_CASE("an update under another name than that of the link is dropped and cou
 }
 
 TEST_CASE("the limiter of repeated messages remembers 256 subjects, and forgets the oldest") {
-  notice_limiter x{60s};
+  log_throttle x{60s};
   instant now = 1s;
   const auto told = [&](int i, const char* what) {
     return x.news(std::to_string(i), what, now += 1ms);
