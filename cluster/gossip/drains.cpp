@@ -51,7 +51,7 @@ void drains::hear_drain_fields(peer& p, const frame& f) {
   p.drain_heard |= f.drain_heard && find_clock(f.clocks, ctx_.st.self()) != nullptr;
   if (f.drain) {
     const bool news = !p.life->lease;
-    hear_of_drain(p, *f.drain);
+    hear_of_drain(p, f);
     // A node that was frozen past its drain still has presences, which may arrive before a timer.
     if (news && *f.drain == instant{0}) end_lease(*p.life);
     if (news && p.link.up)
@@ -64,12 +64,14 @@ void drains::hear_drain_fields(peer& p, const frame& f) {
 
 /// The lease is cut to permdown_period: a replica must not be shown for longer than its
 /// end is remembered.
-void drains::hear_of_drain(peer& p, instant left) {
+void drains::hear_of_drain(peer& p, const frame& f) {
   auto& life = *p.life;
-  const auto until = ctx_.now + std::min<instant>(left, ctx_.opt.permdown_period);
+  const auto until = ctx_.now + std::min<instant>(*f.drain, ctx_.opt.permdown_period);
   if (!life.lease) known_drains_.note_drain(life);
   life.lease = life.lease ? std::min(*life.lease, until) : until;
-  const auto age = ctx_.now < backlog_read_at_ ? p.link.backlog_age : instant{0};
+  // Wall clocks may differ, so they count only if the frame may have waited during a freeze.
+  const auto sent = ctx_.now < backlog_read_at_ && f.deltas.empty() ? f.oldest_change_ms : 0;
+  const instant age{sent != 0 && sent < ctx_.wall_ms() ? ctx_.wall_ms() - sent : 0};
   life.real_lease = std::min(life.real_lease, until + ctx_.frozen_time - age);
   if (age != instant{0}) shorten(*life.lease, life.real_lease);
   if (life.lease_over) return;
@@ -186,16 +188,11 @@ void drains::forget_lingering_of(std::string_view name) {
 // -- freezes ------------------------------------------------------------------
 
 void drains::notice_freezes() {
-  const auto length = ctx_.frozen_time - std::exchange(known_frozen_time_, ctx_.frozen_time);
-  if (length == instant{0}) return;
-  // Reading full socket buffers takes far less. Later frames are new, as the peer was frozen, too.
-  backlog_read_at_ = ctx_.now + instant{1000};
+  if (std::exchange(known_frozen_time_, ctx_.frozen_time) == ctx_.frozen_time) return;
+  backlog_read_at_ = ctx_.now + instant{1000}; // Reading full socket buffers takes far less.
   if (drain_) shorten(*drain_, real_drain_);
-  for (auto& [name, p] : ctx_.peers) {
-    // A peer that runs gives up its link early in a long freeze, and sends nothing more on it.
-    p.link.backlog_age = std::max(length - ctx_.grace_after_freeze, instant{0});
+  for (auto& [name, p] : ctx_.peers)
     if (p.life && p.life->lease) shorten(*p.life->lease, p.life->real_lease);
-  }
   for (auto& x : lingering_)
     if (x.is_drain) shorten(x.until, x.real_until);
 }

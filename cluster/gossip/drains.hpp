@@ -22,7 +22,7 @@ public:
 
   /// Call it for each frame of a peer that is up.
   void hear_drain_fields(peer&, const frame&);
-  void hear_of_drain(peer&, instant left);
+  void hear_of_drain(peer&, const frame&);
   /// Ends our copy of the peer's slice. It stays visible if it has a lease.
   void linger_or_drop(const peer&, bool final, leave_reason);
   bool evict_lingering();

@@ -60,7 +60,6 @@ struct link_state {
   incarnation node{}; ///< the life of the node that has the link; zero: not known
   std::optional<instant> received_at{}; ///< the last `link_receiving`
   bool awaits_frame = false;            ///< No frame has arrived since then.
-  instant backlog_age{0}; ///< The frames that it has kept during our last freeze are this old.
   bool said_bye = false;                ///< Its shard has shut down, and no other has started.
   bool lacks_tracker = false;
   bool has_carried_frame = false; ///< If not, a `bye` may have been lost before this link came up.

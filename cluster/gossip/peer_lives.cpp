@@ -131,7 +131,7 @@ peer_lives::admission peer_lives::admit(const frame& f, bool by_link) {
   }
   if (f.kind == frame_kind::bye) {
     if (life) {
-      if (f.drain) drains_.hear_of_drain(i->second, *f.drain);
+      if (f.drain) drains_.hear_of_drain(i->second, f);
       drop(i, true, leave_reason::node_left);
     }
     ended_.end(f.from, ctx_.now);

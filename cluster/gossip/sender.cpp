@@ -301,6 +301,7 @@ frame sender::heartbeat() const {
   f.clocks.push_back(own_clock());
   f.sum = flushed_sum_;
   f.drain = drain_left();
+  if (f.drain) f.oldest_change_ms = ctx_.wall_ms();
   return f;
 }
 

@@ -56,12 +56,12 @@ void shard_context::take_back(actions& x) noexcept {
 }
 
 void shard_context::hear_wall_clock(std::uint64_t us) {
-  if (us != 0) wall_offset_ms_ = static_cast<std::int64_t>(us / 1000) - now.count();
+  if (us != 0) wall_offset_ms_ = static_cast<std::int64_t>(us / 1000) - real_now().count();
 }
 
 std::uint64_t shard_context::wall_ms() const {
   if (!wall_offset_ms_) return 0;
-  return static_cast<std::uint64_t>(std::max<std::int64_t>(1, *wall_offset_ms_ + now.count()));
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(1, *wall_offset_ms_ + real_now().count()));
 }
 
 } // namespace rollcall::cluster

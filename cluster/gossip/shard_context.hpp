@@ -65,7 +65,7 @@ public:
 
 private:
   std::uint64_t answers_ = 0;
-  std::optional<std::int64_t> wall_offset_ms_; ///< the wall clock minus `now`, as last heard
+  std::optional<std::int64_t> wall_offset_ms_; ///< the wall clock minus `real_now`, as last heard
 };
 
 } // namespace rollcall::cluster

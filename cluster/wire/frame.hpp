@@ -93,7 +93,7 @@ struct frame {
   /// the sender refuses its frames.
   bool clock_ahead = false;
   /// Heartbeat with deltas: the sender's wall clock, in ms since 1970, when the oldest change
-  /// in it was made. 0: unknown.
+  /// in it was made. In a drain, one without deltas has the time of sending. 0: unknown.
   std::uint64_t oldest_change_ms = 0;
   /// The memory that decoded views refer to, besides the input: metas whose keys the frame
   /// contains only once. Shared by copies of the frame.

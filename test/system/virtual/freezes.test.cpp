@@ -96,6 +96,19 @@ TEST_CASE("a drain that ends during a freeze lasts for link-timeout plus link-gr
   CHECK(net.a.count("room") == 0);
 }
 
+TEST_CASE("a drain that begins right after a freeze of all nodes lasts for its whole time") {
+  fixture::two_nodes net{tracker_options{}};
+  REQUIRE(net.b.track_lease("room", "ada", {}, 2h));
+  net.advance(1s);
+  for (const auto* node : {"a", "b"}) net.pause(node);
+  net.advance(10min);
+  for (const auto* node : {"a", "b"}) net.resume(node);
+  REQUIRE(net.b.drain(60s));
+  net.stop("b");
+  net.advance(59s);
+  CHECK(net.a.count("room") == 1);
+}
+
 TEST_CASE("a drain that outlasts a freeze ends on time") {
   fixture::two_nodes net{tracker_options{}};
   REQUIRE(net.b.track_lease("room", "ada", {}, 2h));
