@@ -1,6 +1,5 @@
 // Every kind of caller tries every action by every way in. The responses, and what listeners on two
 // gateways see, must be those of access_model.mjs. ACCESS_SEEDS=FIRST-LAST selects other cases.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { Agent, request as httpRequest } from "node:http"
 import { isDeepStrictEqual } from "node:util"
@@ -8,9 +7,7 @@ import { Model, randomCase, ruleText, topics } from "./access_model.mjs"
 import { application } from "./application.mjs"
 import { Program, raw, token, until, within } from "./harness.mjs"
 import { file } from "./identity.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const secret = "a secret of thirty-two bytes, or more"
 const root = { jwt: token({ root: true, topics: { "*": ["read", "track", "broadcast", "disconnect", "backend"] } }, { secret }) }

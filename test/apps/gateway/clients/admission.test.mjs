@@ -1,5 +1,5 @@
 // Ordinary `joins` handlers, with real clients that renew their tokens while the database fails or the gateway stops.
-import test, { describe } from "node:test"
+import { describe } from "node:test"
 import assert from "node:assert/strict"
 import { connect as dial } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -7,9 +7,8 @@ import { RealtimeClient } from "@supabase/realtime-js"
 import { application } from "./application.mjs"
 import { LongPoll, WebSocket, connect, join, patience, push, token, until, within } from "./harness.mjs"
 import { file } from "./identity.mjs"
-import { exitAfterTests, way } from "./network.mjs"
-
-exitAfterTests()
+import { way } from "./network.mjs"
+import test from "./runner.mjs"
 
 const secret = "a secret of thirty-two bytes, or more", room = "realtime:math", kinds = ["poll", "supabase", "ws"]
 const settings = ["--name", "a", "--jwt-secret-file", file(secret), "--allow", "read, track, broadcast on *",
@@ -49,7 +48,6 @@ async function page(t, at, kind, user = kind, payload = {}) {
     })
   } else {
     const socket = connect(at, { transport: kind === "poll" ? LongPoll : WebSocket, authToken: current })
-    t.after(() => socket.disconnect())
     const { channel } = join(socket, room, payload)
     channel.joinPush.receive("ok", () => told.push("joined")).receive("error", x => told.push("refused " + x.reason))
     channel.onError(() => told.push("error"))
@@ -109,7 +107,6 @@ describe("joins", { concurrency: 4 }, () => {
       let verdict = new Promise(() => {})
       const a = await school(t, { joins: () => verdict })
       const socket = connect(a, { transport, authToken: jwt("ada"), rejoinAfterMs: () => 600_000 })
-      t.after(() => socket.disconnect())
       await until(() => socket.isConnected(), "the connection")
       const channel = socket.channel(room)
       await new Promise(resolve => { socket.onMessage(x => x.event === "phx_close" && resolve()); channel.join(100) })
@@ -126,7 +123,6 @@ describe("joins", { concurrency: 4 }, () => {
       let verdict = "full"
       const a = await school(t, { joins: () => verdict })
       const socket = connect(a, { transport, authToken: jwt("ada"), rejoinAfterMs: () => 600_000 })
-      t.after(() => socket.disconnect())
       const refused = socket.channel(room)
       await new Promise(resolve => refused.join(600_000).receive("error", resolve))
       await remove(a)

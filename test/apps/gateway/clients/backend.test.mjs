@@ -1,14 +1,10 @@
 // What the backend of an application tells browsers, on all gateways: by HTTP and by JSON Lines.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { createRequire } from "node:module"
-import { mkdtempSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join as path } from "node:path"
-import { LongPoll, Program, WebSocket, connect, end, gateway, join, keys, metric, patience, raw, token, until, within } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import { LongPoll, WebSocket, connect, end, gateway, join, keys, metric, patience, token, until, within } from "./harness.mjs"
+import { file } from "./identity.mjs"
+import { linkedPair } from "./network.mjs"
+import test from "./runner.mjs"
 
 const phoenixChannels = createRequire(import.meta.url)("phoenix-channels")
 
@@ -17,27 +13,11 @@ async function ask(where, method, path, body, headers = {}) {
   return { status: answer.status, ...(await answer.json()) }
 }
 
-// Two gateways that have found each other.
-async function two(t, ...args) {
-  const a = await gateway(...args), b = await Program.start(["--name", "b", "--seed", a.ready.listen, ...args])
-  t.after(() => Promise.all([a.stop(), b.stop()]))
-  const s = await raw(b)
-  s.say("1", "1", "meeting", "phx_join", { track: false })
-  await s.reply("1")
-  await until(async () => {
-    await a.ask("broadcast", { topic: "meeting", event: "hello" })
-    return s.frames.some(f => f[3] === "hello")
-  }, "the gateways have found each other")
-  s.close()
-  return [a, b]
-}
-
 test("the backend sends events to a topic on all gateways, in order", async t => {
-  const [a, b] = await two(t)
+  const [a, b] = await linkedPair(t)
   const heard = [[], []]
   for (const [i, where] of [a, b].entries()) {
     const socket = connect(where)
-    t.after(() => socket.disconnect())
     const x = join(socket, "room:1", { track: i === 0, key: "ada" })
     await x.reply
     x.channel.on("news", m => heard[i].push(m))
@@ -59,15 +39,13 @@ test("the backend sends events to a topic on all gateways, in order", async t =>
 })
 
 test("a user is disconnected on all gateways, and stays away", async t => {
-  const [a, b] = await two(t, "--leave-grace", "1h")
+  const [a, b] = await linkedPair(t, { args: ["--leave-grace", "1h"] })
   const watcher = connect(a)
-  t.after(() => watcher.disconnect())
   const w = join(watcher, "room", { key: "bob" })
   await w.reply
   const closed = []
   const clients = [[a, WebSocket], [b, WebSocket], [b, LongPoll]].map(([where, transport]) => {
     const socket = connect(where, { transport })
-    t.after(() => socket.disconnect())
     const x = join(socket, "room", { key: "ada" })
     x.channel.onClose(() => closed.push(transport.name))
     return x
@@ -91,16 +69,14 @@ test("a user is disconnected on all gateways, and stays away", async t => {
   assert.equal((await b.ask("count", { topic: "room" })).count, 1)
   // Nobody keeps her away who comes back by herself.
   const again = connect(b)
-  t.after(() => again.disconnect())
   assert.ok((await join(again, "room", { key: "ada" }).reply).ok)
   assert.ok((await b.ask("disconnect", { key: "ada" })).ok)
   await until(async () => (await a.ask("count", { topic: "room" })).count === 1, "by JSON Lines, too")
   assert.equal((await b.ask("disconnect", { key: "" })).error, "bad_key")
 })
 
-test("a client that is disconnected between two polls is told at the next one", async t => {
+test("a client that is disconnected between two polls is told at the next one", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const url = a.url + "/socket/longpoll?vsn=2.0.0"
   const poll = async token => (await fetch(`${url}&token=${token}`)).json()
   const { token } = await poll("")
@@ -118,12 +94,9 @@ test("a client that is disconnected between two polls is told at the next one", 
   assert.equal((await poll(last.token)).status, 410)
 })
 
-test("tokens decide who may send events and disconnect", async t => {
+test("tokens decide who may send events and disconnect", async () => {
   const secret = "0123456789abcdef0123456789abcdef"
-  const file = path(mkdtempSync(path(tmpdir(), "rollcall-")), "secret")
-  writeFileSync(file, secret)
-  const a = await gateway("--jwt-secret-file", file)
-  t.after(() => a.stop())
+  const a = await gateway("--jwt-secret-file", file(secret))
   const as = (sub, topics) => ({ authorization: "Bearer " + token({ sub, topics }, { secret }) })
   const event = { event: "e", payload: {} }
   const send = headers => ask(a, "POST", "/api/topics/room/events", event, headers)
@@ -137,9 +110,8 @@ test("tokens decide who may send events and disconnect", async t => {
 })
 
 test("dispatch neither counts browsers nor sends to them", async t => {
-  const [a, b] = await two(t)
+  const [a, b] = await linkedPair(t)
   const socket = connect(a), other = connect(b)
-  t.after(() => { socket.disconnect(); other.disconnect() })
   await Promise.all([join(socket, "room", { key: "ada" }).reply, join(other, "room", { key: "eve" }).reply])
   await a.ask("track", { as: "worker", topic: "room", key: "worker" })
   await until(async () => (await b.ask("count", { topic: "room" })).count === 3, "all are seen")

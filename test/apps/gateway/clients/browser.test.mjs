@@ -1,16 +1,14 @@
 // The page, in a real browser: Debian's Chromium, driven by playwright-core.
 //
 // With ROLLCALL_SCREENSHOTS=FOLDER it leaves the pictures of the README there.
-import test from "node:test"
+import { after, afterEach, before } from "node:test"
 import assert from "node:assert/strict"
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { Program, freePort, gateway, token, until } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const chromium = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
 if (!chromium) {
@@ -25,9 +23,9 @@ const flags = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-ru
   "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage"]
 
 let browser
-test.before(async () => { browser = await driver.launch({ executablePath: chromium, args: flags }) })
-test.afterEach(() => Promise.all(browser.contexts().map(x => x.close()))) // Their pages would keep reconnecting.
-test.after(() => browser.close())
+before(async () => { browser = await driver.launch({ executablePath: chromium, args: flags }) })
+afterEach(() => Promise.all(browser.contexts().map(x => x.close()))) // Their pages would keep reconnecting.
+after(() => browser.close())
 
 // Opens the page. `errors` gets what its scripts report.
 async function open(url, { errors = [], ...options } = {}) {
@@ -55,15 +53,13 @@ async function gatewayWithTokens(t) {
   t.after(() => rmSync(folder, { recursive: true }))
   writeFileSync(path(folder, "secret"), secret)
   const a = await gateway("--jwt-secret-file", path(folder, "secret"))
-  t.after(() => a.stop())
   return a
 }
 // Returns the dashboard's address with the token of docs/web/first-steps.md.
 const asEve = where => `${where.url}/?token=${token({ sub: "eve", topics: { "*": ["read", "track"] } }, { secret })}`
 
-test("two tabs see each other, one closes, and the page follows", async t => {
+test("two tabs see each other, one closes, and the page follows", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const errors = []
   const ada = await open(a.url, { errors }), eve = await open(a.url, { errors, colorScheme: "dark" })
   await shows(ada, "#nobody", "Nobody is in any room")
@@ -93,11 +89,9 @@ test("two tabs see each other, one closes, and the page follows", async t => {
   assert.deepEqual(errors, [])
 })
 
-test("the fullest room is open, and people are shown as people", async t => {
+test("the fullest room is open, and people are shown as people", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const b = await Program.start(["--name", "b", "--seed", a.ready.listen], { command: "node" })
-  t.after(() => b.stop())
   const track = (as, topic, key, meta) => a.ask("track", { as, topic, key, meta })
   for (let i = 0; i < 10; ++i) await track(`tab${i}`, "room:quiet", "17", { user: { id: 17, name: "Grace Hopper" }, status: "away" })
   const name = "Wolfeschlegelsteinhausenbergerdorff-Featherstonehaugh von und zu Hohenlohe"
@@ -134,9 +128,8 @@ test("the fullest room is open, and people are shown as people", async t => {
   assert.deepEqual(errors.filter(x => !x.includes("data:image")), [])
 })
 
-test("names are found where applications keep them, and stand next to their faces", async t => {
+test("names are found where applications keep them, and stand next to their faces", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const uuid = i => `7c9e6679-7425-40de-944b-e07fc1f90a${10 + i}`
   const people = [
     ["ada", { user: "ada", online_at: "2024-05-01T10:00:00Z" }],
@@ -172,9 +165,8 @@ test("names are found where applications keep them, and stand next to their face
   assert.equal(await text(page, "#find-note"), "")
 })
 
-test("a room beyond the limit is read by pages", async t => {
+test("a room beyond the limit is read by pages", async () => {
   const a = await gateway("--max-listed", "100")
-  t.after(() => a.stop())
   await a.ask("track_many", { as: "x", topic: "room:big", keys: [100, 150], meta: { name: "Ada", status: "online" } })
   const page = await open(a.url)
   await shows(page, "#topic-count", "150 people")
@@ -195,9 +187,8 @@ test("a room beyond the limit is read by pages", async t => {
   await shows(page, "#find-note", "not at names")
 })
 
-test("nothing looks alive while the gateway is silent", async t => {
+test("nothing looks alive while the gateway is silent", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   await a.ask("track", { as: "x", topic: "room", key: "ada", meta: { status: "online" } })
   const page = await open(a.url)
   await until(async () => await names(page) === "ada", "ada")
@@ -225,9 +216,8 @@ test("who is not let in learns why", async t => {
   await until(async () => await names(page) === "ada,eve", "eve is in")
 })
 
-test("the page works on a phone, and is small", async t => {
+test("the page works on a phone, and is small", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const html = await (await fetch(a.url)).text()
   let bytes = html.length
   for (const [, file] of html.matchAll(/(?:href|src)="([\w.]+\.(?:js|css|svg))"/g)) bytes += (await (await fetch(`${a.url}/${file}`)).arrayBuffer()).byteLength
@@ -242,12 +232,10 @@ test("the page works on a phone, and is small", async t => {
   assert.equal(wide, false, "nothing is wider than the screen")
 })
 
-test("a page whose gateway drains says that it has no connection, and what becomes of Update and Leave", async t => {
+test("a page whose gateway drains says that it has no connection, and what becomes of Update and Leave", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const options = ["--name", "b", "--seed", a.ready.listen, "--http", `127.0.0.1:${await freePort()}`]
   let b = await Program.start(options)
-  t.after(() => b.stop())
   const ada = await open(b.url), eve = await open(b.url)
   for (const [page, name] of [[ada, "ada"], [eve, "eve"]]) await join(page, name, "room")
   await until(async () => await listed(a, "room") === "ada online,eve online", "both have joined")
@@ -273,11 +261,9 @@ test("a page whose gateway drains says that it has no connection, and what becom
   await shows(ada, "#nodes", "bup2")
 })
 
-test("a change of status is neither a join nor a leave", async t => {
+test("a change of status is neither a join nor a leave", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const b = await Program.start(["--name", "b", "--seed", a.ready.listen])
-  t.after(() => b.stop())
   const page = await open(a.url)
   await shows(page, "#health", "All 2 nodes up")
   await join(page, "ada", "room")
@@ -292,9 +278,8 @@ test("a change of status is neither a join nor a leave", async t => {
   }
 })
 
-test("a second click or key press on Leave does not join again", async t => {
+test("a second click or key press on Leave does not join again", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const page = await open(a.url)
   const twice = [() => page.dblclick("#leave"), async () => { await page.press("#leave", "Enter"); await page.keyboard.press("Enter") }]
   for (const leave of twice) {
@@ -357,9 +342,8 @@ test("an empty cluster, a removal and a ban are told in plain words", async t =>
   await shows(page, "#refusal-title", "You are banned until ")
 })
 
-test("a reload and a second tab keep the name and the room", async t => {
+test("a reload and a second tab keep the name and the room", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   await a.ask("track_many", { as: "x", topic: "full", keys: [0, 5] })
   const page = await open(a.url), guest = await page.inputValue("#name")
   const has = async (tab, name, room) => {
@@ -379,9 +363,8 @@ test("a reload and a second tab keep the name and the room", async t => {
   }
 })
 
-test("on a phone or a tablet, all rooms can be reached, and the form and the people are on the first screen", async t => {
+test("on a phone or a tablet, all rooms can be reached, and the form and the people are on the first screen", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   await a.ask("track_many", { as: "x", topic: "hall", keys: [0, 60] })
   for (let i = 1; i < 43; ++i) await a.ask("track", { as: "x", topic: `room:${i}`, key: "ada" })
   for (const options of [phone, { viewport: { width: 820, height: 1180 } }]) {
@@ -399,11 +382,9 @@ test("on a phone or a tablet, all rooms can be reached, and the form and the peo
   }
 })
 
-test("the pictures of the README", { skip: !process.env.ROLLCALL_SCREENSHOTS }, async t => {
+test("the pictures of the README", { skip: !process.env.ROLLCALL_SCREENSHOTS }, async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const b = await Program.start(["--name", "b", "--seed", a.ready.listen], { command: "node" })
-  t.after(() => b.stop())
   const people = ["Ada Lovelace", "Alan Turing", "Anita Borg", "Barbara Liskov", "Carol Shaw", "Edsger Dijkstra", "Frances Allen",
     "Grace Hopper", "Hedy Lamarr", "John Backus", "Karen Spärck Jones", "Leslie Lamport", "Margaret Hamilton", "Radia Perlman"]
   const rooms = { "room:lobby": 14, "room:chess": 8, "room:music": 5, "doc:roadmap": 3 }

@@ -1,5 +1,5 @@
 // A backend follows joins and leaves as server-sent events: GET /api/changes.
-import test from "node:test"
+import { describe } from "node:test"
 import assert from "node:assert/strict"
 import http from "node:http"
 import https from "node:https"
@@ -9,17 +9,10 @@ import { readFileSync } from "node:fs"
 import { createInterface } from "node:readline"
 import { Program, connect, gateway, join, metric, push, token, until, within } from "./harness.mjs"
 import { certificate, file } from "./identity.mjs"
-import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
-
-exitAfterTests()
+import { documentedProxy, installed } from "./network.mjs"
+import test from "./runner.mjs"
 
 const secret = "0123456789abcdef0123456789abcdef"
-
-async function started(t, starting) {
-  const x = await starting
-  t.after(() => x.stop())
-  return x
-}
 
 // Collects the events of a stream. `next()` returns them one by one.
 function eventsOf(input) {
@@ -73,10 +66,10 @@ function documentedCurl(t, url, more = "") {
   return { exit: once(child, "exit"), ...eventsOf(child.stdout) }
 }
 
-test.describe("server-sent events", { concurrency: true }, () => {
+describe("server-sent events", { concurrency: true }, () => {
   test("a stream has the state, and then who comes and goes on any node, also if that node dies", async t => {
-    const a = await started(t, gateway("--pool-size", "4"))
-    const b = await started(t, Program.start(["--name", "b", "--seed", a.ready.listen, "--pool-size", "4"]))
+    const a = await gateway("--pool-size", "4")
+    const b = await Program.start(["--name", "b", "--seed", a.ready.listen, "--pool-size", "4"])
     const rooms = ["room:1", "room:2", "room:3", "room:4", "room:5"]
     for (const topic of [...rooms, "other"]) await a.ask("track", { as: "x", topic, key: "eve", meta: { line: "a\n\ndata: b" } })
     const all = await follow(t, a, "prefix=room:"), one = await follow(t, a, "topic=room%3A1")
@@ -86,7 +79,6 @@ test.describe("server-sent events", { concurrency: true }, () => {
 
     const tab = async () => {
       const socket = connect(b)
-      t.after(() => socket.disconnect())
       const room = join(socket, "room:1", { key: "ada" })
       await room.reply
       return { socket, ...room, joined: await one.next() }
@@ -114,13 +106,12 @@ test.describe("server-sent events", { concurrency: true }, () => {
   })
 
   test("a user whose gateway is deployed does not go offline", async t => {
-    const a = await started(t, gateway())
-    const b = await started(t, Program.start(["--name", "b", "--seed", a.ready.listen, "--drain-on-terminate", "120s"]))
+    const a = await gateway()
+    const b = await Program.start(["--name", "b", "--seed", a.ready.listen, "--drain-on-terminate", "120s"])
     const stream = await follow(t, a, "topic=room"), atB = await follow(t, b, "topic=other")
     await stream.state("start")
     await atB.state("start")
     const before = connect(b), after = connect(a)
-    t.after(() => { before.disconnect(); after.disconnect() })
     join(before, "room", { key: "ada" })
     assert.equal(brief(await stream.next()), "join room ada first")
     const closed = new Promise(resolve => before.onClose(resolve))
@@ -133,13 +124,12 @@ test.describe("server-sent events", { concurrency: true }, () => {
   })
 
   test("a page that reloads within --leave-grace does not go offline, on whichever gateway it lands", async t => {
-    const a = await started(t, gateway("--leave-grace", "300s"))
-    const b = await started(t, Program.start(["--name", "b", "--seed", a.ready.listen, "--leave-grace", "300s"]))
+    const a = await gateway("--leave-grace", "300s")
+    const b = await Program.start(["--name", "b", "--seed", a.ready.listen, "--leave-grace", "300s"])
     const stream = await follow(t, a, "topic=room")
     await stream.state("start")
     const load = where => {
       const socket = connect(where)
-      t.after(() => socket.disconnect())
       join(socket, "room", { key: "ada" })
       return socket
     }
@@ -154,8 +144,8 @@ test.describe("server-sent events", { concurrency: true }, () => {
   })
 
   test("a slow reader gets the state again, and one that reads nothing is closed", async t => {
-    const a = await started(t, gateway("--max-waiting-bytes", "4096", "--send-timeout", "300s"))
-    const b = await started(t, gateway("--send-timeout", "3s"))
+    const a = await gateway("--max-waiting-bytes", "4096", "--send-timeout", "300s")
+    const b = await gateway("--send-timeout", "3s")
     const slow = await follow(t, a, "topic=room"), stuck = await follow(t, b, "topic=room")
     const flood = async (where, stream, counter) => {
       await stream.state("start")
@@ -194,7 +184,7 @@ test.describe("server-sent events", { concurrency: true }, () => {
   })
 
   test("a stream needs the permission to read, and ends with its token or its user", async t => {
-    const a = await started(t, gateway("--jwt-secret-file", file(secret)))
+    const a = await gateway("--jwt-secret-file", file(secret))
     const signed = more => token({ sub: "ada", topics: { "room:*": ["read"], "staff": ["track"] }, ...more }, { secret })
     const refusal = async query => {
       const response = await fetch(`${a.url}/api/changes?${query}`)
@@ -222,15 +212,15 @@ test.describe("server-sent events", { concurrency: true }, () => {
   })
 
   test("rules give the permission to follow, to users and to guests", async t => {
-    const a = await started(t, gateway("--jwt-secret-file", file(secret),
-      "--allow", "read on org:{org}:*", "--allow", "read on lobby for guests"))
+    const a = await gateway("--jwt-secret-file", file(secret),
+      "--allow", "read on org:{org}:*", "--allow", "read on lobby for guests")
     const status = async (query, org) => (await follow(t, a, query, { bearer: org && token({ sub: "ada", org }, { secret }) })).status
     assert.deepEqual([await status("prefix=org:1:", "1"), await status("prefix=org:2:", "1"), await status("prefix=org:", "*")], [200, 403, 403])
     assert.deepEqual([await status("topic=lobby"), await status("prefix=lobby"), await status("topic=org:1:a")], [200, 403, 403])
   })
 
   test("a subscription that the tracker rejects ends the stream, and a closed stream frees its subscription", async t => {
-    const a = await started(t, gateway("--max-subscriptions", "3", "--pool-size", "1"))
+    const a = await gateway("--max-subscriptions", "3", "--pool-size", "1")
     const attempt = async () => {
       const x = await follow(t, a, "topic=room")
       return { ...x, first: await x.next() }
@@ -245,7 +235,7 @@ test.describe("server-sent events", { concurrency: true }, () => {
   for (const way of ["directly", "with HTTP/1.0", "nginx", "haproxy"]) {
     const isProxy = way === "nginx" || way === "haproxy"
     test(`curl gets each event at once, and the end of the gateway: ${way}`, { skip: isProxy && !installed(way) }, async t => {
-      const a = await started(t, gateway("--origin", "https://example.org", "--no-tokens"))
+      const a = await gateway("--origin", "https://example.org", "--no-tokens")
       const stream = documentedCurl(t, (isProxy ? await documentedProxy(t, way, [a]) : a).url, way === "with HTTP/1.0" ? "--http1.0" : "")
       assert.deepEqual(await stream.state("start"), [])
       await a.ask("track", { as: "x", topic: "room:1", key: "ada" })
@@ -259,7 +249,7 @@ test.describe("server-sent events", { concurrency: true }, () => {
 
   test("a large state arrives whole over TLS", async t => {
     const { ca, keyFile, cert } = certificate()
-    const a = await started(t, gateway("--http-cert", ca, "--http-key", keyFile, "--max-listed", "100"))
+    const a = await gateway("--http-cert", ca, "--http-key", keyFile, "--max-listed", "100")
     await a.ask("track_many", { as: "x", topic: "room", keys: [0, 5000], meta: {} })
     const stream = await follow(t, { url: "https://" + a.http }, "prefix=", { ca: cert })
     assert.equal(new Set((await stream.state("start")).map(x => x.key)).size, 5000)
@@ -267,7 +257,7 @@ test.describe("server-sent events", { concurrency: true }, () => {
 })
 
 test("a stream has both halves of each brief visit, so it also continues a list that was read over HTTP", async t => {
-  const a = await started(t, gateway())
+  const a = await gateway()
   const request = http.get(a.url + "/api/changes?topic=room")
   t.after(() => request.destroy())
   const { next, state } = eventsOf((await once(request, "response"))[0])

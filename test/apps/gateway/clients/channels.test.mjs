@@ -1,18 +1,14 @@
 // phoenix.js, the client library of Phoenix channels, with real gateways.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { Program, LongPoll, WebSocket, connect, freePort, gateway, join, keys, metas, metric, push, raw, until, within } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
+import test from "./runner.mjs"
 
-exitAfterTests()
-
-test("who connects to a gateway that has just started gets the people of the other nodes with the first list", async t => {
+test("who connects to a gateway that has just started gets the people of the other nodes with the first list", async () => {
   const n = await Program.start(["--name", "n"], { command: "node" })
   await n.ask("track", { as: "ada", topic: "room:1", key: "ada" })
   await n.suspend() // so it answers the gateway later than the client joins
   const a = await gateway("--seed", n.ready.listen)
   const socket = connect(a)
-  t.after(() => { socket.disconnect(); return Promise.all([a.stop(), n.stop()]) })
   const x = join(socket, "room:1", { track: false })
   const first = new Promise(resolve => x.presence.onSync(() => resolve(keys(x.presence))))
   await x.reply
@@ -21,11 +17,9 @@ test("who connects to a gateway that has just started gets the people of the oth
 })
 
 for (const [name, transport] of [["WebSocket", WebSocket], ["long poll", LongPoll]]) {
-  test(`${name}: two clients see each other join, update and leave`, async t => {
+  test(`${name}: two clients see each other join, update and leave`, async () => {
     const a = await gateway()
-    t.after(() => a.stop())
     const ada = connect(a, { transport }), bob = connect(a, { transport })
-    t.after(() => { ada.disconnect(); bob.disconnect() })
     const x = join(ada, "room:1", { key: "ada", meta: { status: "here" } })
     const joined = await x.reply
     assert.equal(joined.ok.key, "ada")
@@ -55,11 +49,9 @@ for (const [name, transport] of [["WebSocket", WebSocket], ["long poll", LongPol
     assert.deepEqual((await a.ask("list", { topic: "room:1" })).presences.map(p => p.key), ["ada"])
   })
 
-  test(`${name}: a client that only listens is not tracked`, async t => {
+  test(`${name}: a client that only listens is not tracked`, async () => {
     const a = await gateway()
-    t.after(() => a.stop())
     const socket = connect(a, { transport })
-    t.after(() => socket.disconnect())
     await a.ask("track", { as: "x", topic: "t", key: "x" })
     const y = join(socket, "t", { track: false })
     assert.deepEqual((await y.reply).ok, {})
@@ -70,13 +62,10 @@ for (const [name, transport] of [["WebSocket", WebSocket], ["long poll", LongPol
   })
 }
 
-test("when a connection ends, its presences leave on all gateways", async t => {
+test("when a connection ends, its presences leave on all gateways", async () => {
   const a = await Program.start(["--name", "a", "--link-grace", "1s"])
-  t.after(() => a.stop())
   const b = await Program.start(["--name", "b", "--seed", a.ready.listen, "--link-grace", "1s"])
-  t.after(() => b.stop())
   const ada = connect(a), bob = connect(b)
-  t.after(() => { ada.disconnect(); bob.disconnect() })
   const x = join(ada, "r", { key: "ada" }), y = join(bob, "r", { key: "bob" })
   await Promise.all([x.reply, y.reply])
   await until(() => keys(x.presence).length === 2 && keys(y.presence).length === 2, "both see both")
@@ -93,23 +82,20 @@ test("when a connection ends, its presences leave on all gateways", async t => {
   z.channel.socket.disconnect()
 })
 
-test("a client joins again by itself after its gateway was killed and restarted", async t => {
+test("a client joins again by itself after its gateway was killed and restarted", async () => {
   let a = await gateway("--http", `127.0.0.1:${await freePort()}`)
   const socket = connect(a)
-  t.after(() => socket.disconnect())
   const x = join(socket, "r", { key: "ada" })
   await x.reply
   const old = metas(x.presence, "ada")[0]?.phx_ref
   await a.kill()
   a = await gateway("--http", a.http)
-  t.after(() => a.stop())
   await until(async () => (await a.ask("list", { topic: "r" })).presences.length === 1, "ada is tracked again")
   await until(() => metas(x.presence, "ada").length === 1 && metas(x.presence, "ada")[0].phx_ref !== old, "ada sees herself")
 })
 
-test("a client that abandons its long poll leaves, unless it polls again", async t => {
+test("a client that abandons its long poll leaves, unless it polls again", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const url = a.url + "/socket/longpoll?vsn=2.0.0"
   const begin = async key => {
     let { token } = await (await fetch(url)).json()
@@ -149,11 +135,9 @@ test("a client that abandons its long poll leaves, unless it polls again", async
   assert.deepEqual((await a.ask("list", { topic: "t" })).presences.map(p => p.key), ["bob"])
 })
 
-test("with --leave-grace a presence outlives its connection", async t => {
+test("with --leave-grace a presence outlives its connection", async () => {
   const a = await gateway("--leave-grace", "2s")
-  t.after(() => a.stop())
   const socket = connect(a), watcher = connect(a)
-  t.after(() => watcher.disconnect())
   const w = join(watcher, "r", { track: false })
   await w.reply
   await join(socket, "r", { key: "ada" }).reply
@@ -162,17 +146,14 @@ test("with --leave-grace a presence outlives its connection", async t => {
   w.presence.onLeave(() => { gone = true })
   socket.disconnect()
   const again = connect(a)
-  t.after(() => again.disconnect())
   await join(again, "r", { key: "ada" }).reply
   await until(() => gone, "the first presence has left")
   assert.deepEqual(keys(w.presence), ["ada"])
 })
 
-test("a second join of a topic closes the first channel", async t => {
+test("a second join of a topic closes the first channel", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const s = await raw(a)
-  t.after(() => s.close())
   s.say("1", "1", "t", "phx_join", { key: "ada" })
   assert.equal((await s.reply("1"))[4].status, "ok")
   s.say("2", "2", "t", "phx_join", { key: "ada" })
@@ -190,11 +171,9 @@ test("a second join of a topic closes the first channel", async t => {
   await until(async () => (await a.ask("count", { topic: "t" })).count === 0, "the leave")
 })
 
-test("the state follows the reply, with the reference of the join", async t => {
+test("the state follows the reply, with the reference of the join", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const s = await raw(a)
-  t.after(() => s.close())
   s.say(null, "9", "t", "phx_join", {})
   const state = await s.hear("presence_state")
   assert.deepEqual(state.slice(0, 3), [null, null, "t"])
@@ -206,23 +185,19 @@ test("the state follows the reply, with the reference of the join", async t => {
   assert.equal((await s.reply("11"))[4].response.reason, "unmatched topic")
 })
 
-test("names of built-in properties of JavaScript objects work as keys", async t => {
+test("names of built-in properties of JavaScript objects work as keys", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const names = ["__proto__", "constructor", "toString", "ключ", "💡", " "]
   const sockets = names.map(() => connect(a))
-  t.after(() => sockets.forEach(s => s.disconnect()))
   const all = names.map((key, i) => join(sockets[i], "t", { key, meta: { __proto__: null, n: i } }))
   await Promise.all(all.map(x => x.reply))
   for (const x of all) await until(() => keys(x.presence).length === names.length, "all are seen by all")
   assert.deepEqual(keys(all[0].presence), [...names].sort())
 })
 
-test("a broadcast reaches the other clients of the topic, and not its sender", async t => {
+test("a broadcast reaches the other clients of the topic, and not its sender", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const sockets = [connect(a), connect(a), connect(a)]
-  t.after(() => sockets.forEach(s => s.disconnect()))
   const all = sockets.map((s, i) => join(s, i < 2 ? "t" : "u", { key: "k" + i }))
   await Promise.all(all.map(x => x.reply))
   const heard = all.map(() => [])
@@ -233,13 +208,10 @@ test("a broadcast reaches the other clients of the topic, and not its sender", a
   assert.deepEqual(heard, [[], [{ text: "hi", n: 1.5 }], []])
 })
 
-test("a broadcast reaches the clients of other gateways, once, in order, and those that only listen", async t => {
+test("a broadcast reaches the clients of other gateways, once, in order, and those that only listen", async () => {
   const a = await gateway("--update-rate", "1000")
-  t.after(() => a.stop())
   const b = await Program.start(["--name", "b", "--seed", a.ready.listen])
-  t.after(() => b.stop())
   const sockets = [connect(a), connect(a), connect(b), connect(b, { transport: LongPoll }), connect(b)]
-  t.after(() => sockets.forEach(s => s.disconnect()))
   const all = [
     join(sockets[0], "t", { key: "ada" }), join(sockets[1], "t", { key: "bob" }), join(sockets[2], "t", { key: "eve" }),
     join(sockets[3], "t", { track: false }), join(sockets[4], "u", { key: "ida" }),
@@ -266,11 +238,9 @@ test("a broadcast reaches the clients of other gateways, once, in order, and tho
   assert.deepEqual((await b.ask("topics")).topics, { t: 3, u: 1 })
 })
 
-test("a message may have any length, and come in several WebSocket frames", async t => {
+test("a message may have any length, and come in several WebSocket frames", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const s = await raw(a)
-  t.after(() => s.close())
   let n = 0
   for (const length of [60, 255, 256, 257, 512, 1535, 1536, 1537, 5000])
     for (const pieces of [[], [1], [256], [100, 256, 20]]) {
@@ -286,9 +256,8 @@ test("a message may have any length, and come in several WebSocket frames", asyn
     }
 })
 
-test("other versions of the protocol are refused", async t => {
+test("other versions of the protocol are refused", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   for (const query of ["?vsn=1.1.0", "?vsn=3.0.0", "?vsn=2"])
     await assert.rejects(raw(a, { path: "/socket/websocket" + query }), { status: 400 })
   const answer = await fetch(`${a.url}/socket/websocket?vsn=3.0.0`, { headers: { connection: "keep-alive" } })
@@ -296,12 +265,10 @@ test("other versions of the protocol are refused", async t => {
   assert.equal((await fetch(`${a.url}/socket/longpoll?vsn=3.0.0`)).status, 400)
 })
 
-test("a topic with too many members is sent as a count, and can be read in pages", async t => {
+test("a topic with too many members is sent as a count, and can be read in pages", async () => {
   const a = await gateway("--max-listed", "10")
-  t.after(() => a.stop())
   await a.ask("track_many", { as: "x", topic: "big", keys: [0, 50], meta: {} })
   const s = await raw(a)
-  t.after(() => s.close())
   s.say("1", "1", "big", "phx_join", { track: false })
   const first = await s.hear("presence_count")
   assert.equal(first[4].count, 50)
@@ -325,11 +292,9 @@ test("a topic with too many members is sent as a count, and can be read in pages
   assert.deepEqual(Object.keys(state[4]), ["new"])
 })
 
-test("a thousand clients at once", { timeout: 5 * 60_000 }, async t => {
+test("a thousand clients at once", { timeout: 5 * 60_000 }, async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const sockets = Array.from({ length: 1000 }, () => connect(a))
-  t.after(() => sockets.forEach(s => s.disconnect()))
   const all = sockets.map((s, i) => join(s, "room:" + i % 20, { key: "k" + i }))
   await Promise.all(all.map(x => x.reply))
   await until(() => all.every(x => keys(x.presence).length === 50), "all see all of their room")
@@ -340,7 +305,6 @@ test("a thousand clients at once", { timeout: 5 * 60_000 }, async t => {
 
 test("the page's socket reconnects when a heartbeat is not answered", async t => {
   const a = await gateway()
-  t.after(() => a.stop())
   const source = await (await fetch(a.url + "/channel.js")).text()
   const { Socket } = await import("data:text/javascript," + encodeURIComponent(source))
   const beats = [], all = [], { setInterval, clearInterval, WebSocket: real } = globalThis
@@ -367,11 +331,9 @@ test("the page's socket reconnects when a heartbeat is not answered", async t =>
   assert.ok(socket.open)
 })
 
-test("bursts of updates end with the newest meta for everybody", async t => {
+test("bursts of updates end with the newest meta for everybody", async () => {
   const a = await gateway("--update-rate", "20")
-  t.after(() => a.stop())
   const ada = connect(a), bob = connect(a)
-  t.after(() => { ada.disconnect(); bob.disconnect() })
   const x = join(ada, "room", { key: "ada", meta: { x: 0 } }), y = join(bob, "room", { key: "bob" })
   await Promise.all([x.reply, y.reply])
   const replies = await Promise.all(Array.from({ length: 120 }, (_, i) => push(x.channel, "update", { x: i + 1 })))
@@ -380,11 +342,9 @@ test("bursts of updates end with the newest meta for everybody", async t => {
   await until(() => metas(y.presence, "ada")[0]?.x === 120, "the newest meta")
 })
 
-test("who joins while somebody updates all the time sees each person once", async t => {
+test("who joins while somebody updates all the time sees each person once", async () => {
   const a = await gateway("--update-rate", "100000", "--message-rate", "100000")
-  t.after(() => a.stop())
   const ada = connect(a)
-  t.after(() => ada.disconnect())
   const x = join(ada, "room", { key: "ada" })
   await x.reply
   let n = 0, done = false
@@ -394,7 +354,6 @@ test("who joins while somebody updates all the time sees each person once", asyn
   const others = []
   for (let i = 0; i < 30; i++) {
     const socket = connect(a)
-    t.after(() => socket.disconnect())
     others.push(join(socket, "room", { track: false }))
     await others.at(-1).reply
     await others.at(-1).synced
@@ -406,12 +365,10 @@ test("who joins while somebody updates all the time sees each person once", asyn
   assert.deepEqual(others.map(y => metas(y.presence, "ada").length), others.map(() => 1))
 })
 
-test("an event of the application reaches the others under its own name", async t => {
+test("an event of the application reaches the others under its own name", async () => {
   const a = await gateway(), echo = await gateway("--echo-events")
-  t.after(() => Promise.all([a.stop(), echo.stop()]))
   for (const [where, hears] of [[a, false], [echo, true]]) {
     const ada = connect(where), bob = connect(where)
-    t.after(() => { ada.disconnect(); bob.disconnect() })
     const x = join(ada, "room", { key: "ada" }), y = join(bob, "room", { key: "bob" })
     await Promise.all([x.reply, y.reply])
     const heard = { ada: [], bob: [] }
@@ -423,11 +380,9 @@ test("an event of the application reaches the others under its own name", async 
   }
 })
 
-test("a topic that is left and joined at once is an update for others", async t => {
+test("a topic that is left and joined at once is an update for others", async () => {
   const a = await gateway(), b = await Program.start(["--name", "b", "--seed", a.ready.listen])
-  t.after(() => Promise.all([a.stop(), b.stop()]))
   const ada = connect(a), bob = connect(b)
-  t.after(() => { ada.disconnect(); bob.disconnect() })
   const y = join(bob, "room", { track: false })
   await y.reply
   const x = join(ada, "room", { key: "ada" })
@@ -454,11 +409,9 @@ test("a topic that is left and joined at once is an update for others", async t 
   }
 })
 
-test("with --leave-grace a reloaded page takes the place of the old one", async t => {
+test("with --leave-grace a reloaded page takes the place of the old one", async () => {
   const a = await gateway("--leave-grace", "1h")
-  t.after(() => a.stop())
   const bob = connect(a)
-  t.after(() => bob.disconnect())
   const y = join(bob, "room", { track: false })
   await y.reply
   for (let n = 1; n <= 3; n++) {
@@ -472,9 +425,8 @@ test("with --leave-grace a reloaded page takes the place of the old one", async 
   assert.equal((await a.ask("list", { topic: "room" })).presences.length, 1)
 })
 
-test("with --leave-grace a join that is refused leaves the old presence in place", async t => {
+test("with --leave-grace a join that is refused leaves the old presence in place", async () => {
   const a = await gateway("--leave-grace", "1h", "--max-presences", "10")
-  t.after(() => a.stop())
   const old = await raw(a)
   old.say("1", "1", "room", "phx_join", { key: "ada" })
   const { ref } = (await old.reply("1"))[4].response
@@ -482,7 +434,6 @@ test("with --leave-grace a join that is refused leaves the old presence in place
   old.close()
   await old.closed
   const page = await raw(a)
-  t.after(() => page.close())
   for (const n of ["2", "3"]) {
     page.say(n, n, "room", "phx_join", { key: "ada" })
     assert.equal((await page.reply(n))[4].response.reason, "limit_reached")
@@ -492,11 +443,9 @@ test("with --leave-grace a join that is refused leaves the old presence in place
   assert.deepEqual((await a.ask("list", { topic: "room" })).presences.map(p => p.ref), [ref])
 })
 
-test("nobody sees a restart of a gateway by SIGTERM", async t => {
+test("nobody sees a restart of a gateway by SIGTERM", async () => {
   const a = await gateway(), b = await Program.start(["--name", "b", "--seed", a.ready.listen])
-  t.after(() => b.stop())
   const bob = connect(b)
-  t.after(() => bob.disconnect())
   const y = join(bob, "room", { key: "bob" })
   await y.reply
   const ada = await raw(a)
@@ -507,7 +456,6 @@ test("nobody sees a restart of a gateway by SIGTERM", async t => {
   y.presence.onLeave((key, left) => { if (left.metas.length === 0) gone.push(key) })
   await a.kill("SIGTERM")
   const again = await raw(b)
-  t.after(() => again.close())
   again.say("1", "1", "room", "phx_join", { key: "ada", meta: { back: true } })
   assert.equal((await again.reply("1"))[4].status, "ok")
   await until(() => metas(y.presence, "ada").length === 1 && metas(y.presence, "ada")[0].back, "ada once, and back")

@@ -1,10 +1,8 @@
 // Events and disconnects reach every gateway, and a client that misses events is told.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { Program, gateway, member, metric, named, until } from "./harness.mjs"
-import { exitAfterTests, way } from "./network.mjs"
-
-exitAfterTests()
+import { way } from "./network.mjs"
+import test from "./runner.mjs"
 
 const send = (where, method, path, body) => fetch(where.url + path, { method, body: JSON.stringify(body) })
 
@@ -15,7 +13,6 @@ async function two(t, ...args) {
     all.push(await Program.start(["--name", "ab"[i], "--advertise", w.address, ...(i ? ["--seed", ways[0].address] : []), ...args]))
     w.to = all[i].ready.listen.split(":").pop()
   }
-  t.after(() => Promise.all(all.map(x => x.stop())))
   const [a, b] = all, probe = await member(b, "probe", "probe")
   await until(async () => {
     await a.ask("broadcast", { topic: "probe", event: "hello" })
@@ -68,9 +65,8 @@ test("10,000 events at once all reach another gateway, in order", async t => {
   assert.deepEqual(named(ada, "broadcast").map(x => x.payload.n), numbers)
 })
 
-test("a client that stalls is told how many events it has missed", async t => {
+test("a client that stalls is told how many events it has missed", async () => {
   const a = await gateway("--max-waiting-bytes", "65536", "--join-rate", "10000")
-  t.after(() => a.stop())
   const slow = await member(a, "room", "slow")
   slow._socket.pause()
   let sent = 0
@@ -82,9 +78,8 @@ test("a client that stalls is told how many events it has missed", async t => {
   assert.equal(missed(), await metric(a, "rollcall_gateway_broadcasts_dropped_total"))
 })
 
-test("a misspelt field of an event gets a warning", async t => {
+test("a misspelt field of an event gets a warning", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const answer = await (await send(a, "POST", "/api/topics/room/events", { event: "news", data: {} })).json()
   assert.match(answer.warning, /data/)
 })

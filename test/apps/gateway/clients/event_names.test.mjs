@@ -1,5 +1,4 @@
 // Finds out from the client libraries which events they act on, and checks that no user can send one.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { readFileSync, readdirSync } from "node:fs"
 import { RealtimeClient } from "@supabase/realtime-js"
@@ -9,9 +8,7 @@ import channels from "phoenix-channels"
 import oldPhoenix from "phoenix-socket"
 import { Presence, WebSocket, gateway, member, patience, raw, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const secret = "a secret of thirty-two bytes, or more", jwt = token({ sub: "ada" }, { secret })
 const spellings = name => [name, name.toUpperCase(), name[0].toUpperCase() + name.slice(1), name.replace("k", "\u212A")]

@@ -1,5 +1,4 @@
 // The handlers of an embedded gateway, judged by what phoenix.js and realtime-js show.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { get } from "node:http"
 import { RealtimeClient } from "@supabase/realtime-js"
@@ -7,9 +6,7 @@ import { EventSource } from "eventsource"
 import { application } from "./application.mjs"
 import { Program, WebSocket, connect, join, member, metas, named, patience, push, raw, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const secret = "a secret of thirty-two bytes, or more"
 const withTokens = ["--jwt-secret-file", file(secret), "--allow", "read on *", "--allow", "track, broadcast on * if role"]
@@ -21,9 +18,8 @@ async function embedded(t, handlers, args = [], name = "a") {
   t.after(() => x.kill())
   return x
 }
-async function tab(t, where, topic, params, authToken) {
+async function tab(where, topic, params, authToken) {
   const socket = connect(where, { authToken })
-  t.after(() => socket.disconnect())
   const x = join(socket, topic, params)
   assert.ok((await x.reply).ok)
   return { ...x, socket }
@@ -45,7 +41,7 @@ function latch() {
 
 test("the fallback of realtime-js to HTTP passes joins and events", async t => {
   const a = await embedded(t, { joins: staffOnly, events: () => "pass" }, withTokens), heard = []
-  const ada = await tab(t, a, "realtime:staff", {}, jwt("ada", "staff"))
+  const ada = await tab(a, "realtime:staff", {}, jwt("ada", "staff"))
   ada.channel.on("broadcast", x => heard.push(x.event))
   for (const [key, role, result] of [["bob", "member", "error"], ["cy", "staff", "ok"]]) {
     const client = await supabase(t, a, jwt(key, role))
@@ -58,7 +54,7 @@ test("the fallback of realtime-js to HTTP passes joins and events", async t => {
 
 test("a batch with a refused event is not sent, and the listeners hear of the part that was stored", async t => {
   const a = await embedded(t, { events: x => x.payload.event }, withTokens), heard = []
-  const ada = await tab(t, a, "realtime:1", {}, jwt("ada", "staff"))
+  const ada = await tab(a, "realtime:1", {}, jwt("ada", "staff"))
   for (const name of ["broadcast", "phx_missed"]) ada.channel.on(name, x => heard.push(x.event ?? x.missed))
   const send = (...events) => http(a, jwt("bob", "member"), "broadcast", JSON.stringify({ messages: events.map(event => ({ topic: "1", event })) }))
   assert.equal((await send("ok", "pass")).status, 202)
@@ -74,9 +70,9 @@ test("a stream asks joins for each topic that appears, and ends if there is no a
   for (const name of ["synced", "join", "end"])
     stream.addEventListener(name, ({ data }) => seen.push(JSON.parse(data).topic ?? JSON.parse(data).error ?? name))
   await until(() => seen.length === 1, "the snapshot")
-  for (const topic of ["room:staff", "room:1"]) await tab(t, a, topic, {}, jwt("ada", "staff"))
+  for (const topic of ["room:staff", "room:1"]) await tab(a, topic, {}, jwt("ada", "staff"))
   await until(() => seen.includes("room:1"), "the join")
-  await tab(t, a, "room:broken", {}, jwt("ada", "staff"))
+  await tab(a, "room:broken", {}, jwt("ada", "staff"))
   await until(() => seen.length >= 3, "the end")
   assert.deepEqual(seen.slice(0, 3), ["synced", "room:1", "unavailable"])
   for (const path of ["topics", "topics/room:broken"]) assert.equal((await http(a, jwt("bob"), path)).status, 503)
@@ -84,7 +80,7 @@ test("a stream asks joins for each topic that appears, and ends if there is no a
 
 test("lists of topics are filled with admitted topics, and their cursor names no other", async t => {
   const a = await embedded(t, { joins: staffOnly }, withTokens)
-  for (const topic of ["a", "b-staff", "b-staff", "c-staff", "c-staff", "d", "e", "f-staff"]) await tab(t, a, topic, {}, jwt("ada", "staff"))
+  for (const topic of ["a", "b-staff", "b-staff", "c-staff", "c-staff", "d", "e", "f-staff"]) await tab(a, topic, {}, jwt("ada", "staff"))
   const read = async path => (await http(a, jwt("bob"), path)).json()
   assert.deepEqual(await read("topics?limit=2"), { topics: { a: 1, d: 1 }, next: "d" })
   assert.deepEqual(await read("topics?limit=2&after=d"), { topics: { e: 1 }, next: null })
@@ -113,11 +109,11 @@ test("a refusal is final, whatever its reason", async t => {
 
 test("joins is asked again if a new token has other claims", async t => {
   const a = await embedded(t, { joins: staffOnly, departed() {} }, withTokens)
-  const { channel } = await tab(t, a, "staff", { ticket: 7 }, jwt("ada", "staff"))
+  const { channel } = await tab(a, "staff", { ticket: 7 }, jwt("ada", "staff"))
   const renew = (role, more) => push(channel, "access_token", { access_token: jwt("ada", role, more) })
   await renew("staff", { iat: 1, jti: "next" })
   await renew("staff", { name: "Ada" })
-  await tab(t, a, "barrier", { track: false }, jwt("bob"))
+  await tab(a, "barrier", { track: false }, jwt("bob"))
   assert.deepEqual(a.calls.joins.slice(0, -1).map(x => [x.key, x.payload.ticket, x.claims.name]), [["ada", 7, undefined], ["ada", 7, "Ada"]])
   assert.ok((await push(channel, "update", {})).ok)
   await renew("member")
@@ -128,7 +124,7 @@ test("joins is asked again if a new token has other claims", async t => {
 
 test("a disconnect and a lost permission take effect while joins decides", async t => {
   const decided = latch(), a = await embedded(t, { joins: x => x.key === "ada" && x.claims.role ? "pass" : decided }, withTokens)
-  const { channel } = await tab(t, a, "room", {}, jwt("ada", "member"))
+  const { channel } = await tab(a, "room", {}, jwt("ada", "member"))
   channel.push("access_token", { access_token: jwt("ada") })
   await until(() => channel.state === "closed", "the end of the channel")
   const bob = jwt("bob", "member"), requests = [http(a, bob, "changes?topic=room"), http(a, bob, "topics/room/presences", '{"ttl":"1h"}')]
@@ -162,7 +158,7 @@ test("realtime-js tracks in a topic that it may not read", async t => {
 
 test("events learns whether its client may broadcast", async t => {
   const a = await embedded(t, { events: () => "ok" }, withTokens)
-  for (const role of [undefined, "member"]) await push((await tab(t, a, "room", { track: false }, jwt("ada", role))).channel, "say", {})
+  for (const role of [undefined, "member"]) await push((await tab(a, "room", { track: false }, jwt("ada", role))).channel, "say", {})
   assert.deepEqual(a.calls.events.map(x => [x.mayBroadcast, x.byHttp]), [[false, false], [true, false]])
 })
 
@@ -202,11 +198,11 @@ for (const how of ["late", "only when it is asked again"])
         if (isBack || keys.every(x => names[x])) return names
       },
     })
-    const ada = await tab(t, a, "realtime:1", { key: "ada" })
+    const ada = await tab(a, "realtime:1", { key: "ada" })
     const other = (await supabase(t, a, "any")).channel("1").on("presence", { event: "sync" }, () => {}).subscribe()
     const show = (...wanted) => until(() => [metas(ada.presence, "bob"), other.presenceState().bob ?? []]
       .every(all => all.map(x => x.name ?? "nameless").join() === wanted.join()), wanted.join())
-    const bob = await tab(t, a, "realtime:1", { key: "bob" })
+    const bob = await tab(a, "realtime:1", { key: "bob" })
     const joined = (await bob.reply).ok
     await show("nameless")
     assert.equal(metas(ada.presence, "bob")[0].phx_ref, joined.ref)
@@ -220,10 +216,10 @@ for (const how of ["late", "only when it is asked again"])
     join(bob.socket, "realtime:1", { key: "bob" })
     await show("Robert")
     names.bob = "Rob"
-    const second = await tab(t, a, "realtime:1", { key: "bob" })
+    const second = await tab(a, "realtime:1", { key: "bob" })
     await show("Rob", "Rob")
     delete names.bob
-    const third = await tab(t, a, "realtime:1", { key: "bob" })
+    const third = await tab(a, "realtime:1", { key: "bob" })
     await show("Rob", "Rob", "Rob")
     third.socket.disconnect()
     names.bob = ""
@@ -238,16 +234,16 @@ for (const before of ["Bob", undefined])
   test(`a new page sees no update for a profile that has ${before ? "changed" : "come late"} before its join`, async t => {
     let name = before
     const a = await embedded(t, { fetch: () => name && { bob: name } })
-    const bob = await tab(t, a, "room", { key: "bob" })
+    const bob = await tab(a, "room", { key: "bob" })
     const shows = (x, ...names) => until(() => JSON.stringify(metas(x.presence, "bob").map(one => one.name)) === JSON.stringify(names), name)
     await shows(bob, name)
     name = "Robert"
-    await tab(t, a, "room", { key: "bob" })
+    await tab(a, "room", { key: "bob" })
     await shows(bob, name, name)
-    const ada = join((await tab(t, a, "other", { track: false })).socket, "room", { track: false }), leaves = []
+    const ada = join((await tab(a, "other", { track: false })).socket, "room", { track: false }), leaves = []
     ada.channel.on("presence_diff", x => leaves.push(...Object.keys(x.leaves)))
     await shows(ada, name, name)
-    await tab(t, a, "room", { key: "cy" })
+    await tab(a, "room", { key: "cy" })
     await until(() => metas(ada.presence, "cy").length === 1, "a later diff")
     assert.deepEqual(leaves, [])
   })
@@ -257,7 +253,7 @@ test("the joins in a count have their profiles", async t => {
   const ada = await member(a, "room", "ada")
   let guests = 0
   await until(async () => {
-    await tab(t, a, "room", { key: "guest" + ++guests })
+    await tab(a, "room", { key: "guest" + ++guests })
     return JSON.stringify(named(ada, "presence_count")).includes('"name":"known"')
   }, "a profile")
 })

@@ -1,4 +1,5 @@
 // Starts gateways as real processes, and connects the real client to them.
+import { AsyncLocalStorage } from "node:async_hooks"
 import { spawn } from "node:child_process"
 import { createHmac, sign } from "node:crypto"
 import { createSocket } from "node:dgram"
@@ -13,6 +14,7 @@ import WebSocket from "ws"
 export { Presence, LongPoll, WebSocket }
 
 export const patience = 60_000 // the machine may be loaded; no test measures time
+export const ownedByTest = new AsyncLocalStorage() // See runner.mjs.
 
 // Returns the first port of a block that no other test process uses. A process holds its block by
 // binding the first port for UDP until it exits. test/system/process/relay.cpp does the same.
@@ -76,6 +78,7 @@ export class Program {
     const all = [...ports, ...args]
     if (all.some(x => /^--jwt-/.test(x)) && all.includes("--health")) program.metrics = all[all.indexOf("--health") + 1]
     program.child = spawn(executable, [command, ...all], { env, stdio: ["pipe", "pipe", "pipe"] })
+    ownedByTest.getStore()?.programs.push(program)
     program.log = ""
     program.child.stderr.on("data", chunk => { program.log = (program.log + chunk).slice(-20_000) })
     program.child.stdin.on("error", () => {})
@@ -154,6 +157,7 @@ export function connect(where, { transport = WebSocket, base = transport === Lon
   const socket = new Socket(`${base}${where.http ?? where}/socket`, {
     transport, reconnectAfterMs: () => 100, rejoinAfterMs: () => 100, timeout: patience, ...options,
   })
+  ownedByTest.getStore()?.clients.push(() => socket.disconnect())
   socket.connect()
   return socket
 }
@@ -195,6 +199,7 @@ export const metas = (presence, key) => presence.state[key]?.metas ?? []
 // Opens a WebSocket without phoenix.js, to send and receive frames directly.
 export async function raw(where, { path = "/socket/websocket?vsn=2.0.0", protocols, ...options } = {}) {
   const socket = new WebSocket(`${options.ca ? "wss" : "ws"}://${where.http}${path}`, protocols, options)
+  ownedByTest.getStore()?.clients.push(() => socket.terminate())
   const frames = []
   socket.on("message", data => frames.push(JSON.parse(data)))
   socket.closed = new Promise(resolve => socket.on("close", (code, reason) => resolve({ code, reason: reason.toString() })))

@@ -1,12 +1,9 @@
 // Bad input and slow clients: the gateway refuses or closes them, counts that, and serves others.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { connect as dial } from "node:net"
 import { readFileSync } from "node:fs"
 import { LongPoll, connect, gateway, join, keys, metric, push, raw, until, within } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 // Sends the bytes. Returns what the gateway answers until its first answer or the end.
 function send(a, bytes, { until: done = text => text.includes("\r\n\r\n") } = {}) {
@@ -29,12 +26,10 @@ const alive = async a => {
   s.close()
 }
 
-test("an invalid message is answered, and its connection goes on", async t => {
+test("an invalid message is answered, and its connection goes on", async () => {
   const a = await gateway("--max-message-bytes", "4096")
-  t.after(() => a.stop())
   const deep = "[".repeat(5000) + "]".repeat(5000)
   const s = await raw(a)
-  t.after(() => s.close())
   s.say("1", "1", "t", "phx_join", { key: "ada" })
   assert.equal((await s.reply("1"))[4].status, "ok")
   const bad = [
@@ -64,12 +59,10 @@ test("an invalid message is answered, and its connection goes on", async t => {
   await alive(a)
 })
 
-test("a payload of bytes is refused with the reason, and the channel goes on", async t => {
+test("a payload of bytes is refused with the reason, and the channel goes on", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   for (const options of [{}, { transport: LongPoll }]) {
     const socket = connect(a, options)
-    t.after(() => socket.disconnect())
     const { channel, reply } = join(socket, "t", { key: "ada" })
     await reply
     const { error } = await push(channel, "draw", Uint8Array.of(1, 2, 3).buffer)
@@ -79,9 +72,8 @@ test("a payload of bytes is refused with the reason, and the channel goes on", a
   }
 })
 
-test("what breaks the protocol of WebSockets ends the connection, with its code", async t => {
+test("what breaks the protocol of WebSockets ends the connection, with its code", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const upgrade = "GET /socket/websocket?vsn=2.0.0 HTTP/1.1\r\nHost: x\r\nConnection: upgrade\r\nUpgrade: websocket\r\n"
   const good = upgrade + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
   const [host, port] = a.http.split(":")
@@ -101,11 +93,9 @@ test("what breaks the protocol of WebSockets ends the connection, with its code"
   await alive(a)
 })
 
-test("joins and updates with a bad payload are refused, each with its own error", async t => {
+test("joins and updates with a bad payload are refused, each with its own error", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const s = await raw(a)
-  t.after(() => s.close())
   let n = 0
   const refused = async (topic, event, payload) => {
     const ref = String(++n)
@@ -142,15 +132,12 @@ test("joins and updates with a bad payload are refused, each with its own error"
   }
 })
 
-test("operations past a limit get an error reply, and are counted", async t => {
+test("operations past a limit get an error reply, and are counted", async () => {
   const a = await gateway("--max-channels", "3", "--join-rate", "10", "--update-rate", "5", "--max-connections", "20")
-  t.after(() => a.stop())
   const socket = connect(a)
-  t.after(() => socket.disconnect())
   const replies = await Promise.all([1, 2, 3, 4].map(i => join(socket, "t" + i).reply))
   assert.deepEqual(replies.map(r => r.error?.reason ?? "ok"), ["ok", "ok", "ok", "limit_reached"])
   const s = await raw(a)
-  t.after(() => s.close())
   for (let i = 0; i < 50; ++i) s.say(String(i), String(i), "t", "phx_join", { key: "k" })
   await s.reply("49")
   const refused = s.frames.filter(f => f[3] === "phx_reply" && f[4].response.reason === "limit_reached").length
@@ -168,9 +155,8 @@ test("operations past a limit get an error reply, and are counted", async t => {
   assert.ok(await metric(a, "rollcall_gateway_refused_connections_total") >= 1)
 })
 
-test("requests that a proxy might interpret differently are refused", async t => {
+test("requests that a proxy might interpret differently are refused", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const get = "GET /health HTTP/1.1\r\nHost: x\r\n"
   for (const bytes of [
     "POST /health HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\nGET /metrics HTTP/1.1\r\nHost: x\r\n\r\n",
@@ -199,17 +185,15 @@ test("requests that a proxy might interpret differently are refused", async t =>
   await alive(a)
 })
 
-test("connections with incomplete requests are closed", async t => {
+test("connections with incomplete requests are closed", async () => {
   const a = await gateway("--handshake-timeout", "1s")
-  t.after(() => a.stop())
   for (const bytes of ["", "GET /he", "GET /health HTTP/1.1\r\nHost: x\r\nX-", "POST /health HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\nabc"])
     await send(a, bytes, { until: () => false })
   await alive(a)
 })
 
-test("a client that never reads is resynced, then closed, and costs little memory", { timeout: 5 * 60_000 }, async t => {
+test("a client that never reads is resynced, then closed, and costs little memory", { timeout: 5 * 60_000 }, async () => {
   const a = await gateway("--max-waiting-bytes", "65536", "--send-timeout", "2s", "--update-rate", "100000", "--message-rate", "100000")
-  t.after(() => a.stop())
   const [host, port] = a.http.split(":")
   const mute = dial(Number(port), host)
   mute.pause()
@@ -225,7 +209,6 @@ test("a client that never reads is resynced, then closed, and costs little memor
   mute.write(frame('["1","1","t","phx_join",{"track":false}]'))
   await until(async () => (await metric(a, "rollcall_gateway_listeners")) === 1, "the join")
   const busy = await raw(a)
-  t.after(() => busy.close())
   busy.say("1", "1", "t", "phx_join", { key: "busy" })
   await busy.reply("1")
   const memory = () => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${a.ready.pid}/status`, "utf8"))[1])
@@ -244,11 +227,9 @@ test("a client that never reads is resynced, then closed, and costs little memor
   await alive(a)
 })
 
-test("a client that reads late gets complete frames in order, with pongs between them", { timeout: 5 * 60_000 }, async t => {
+test("a client that reads late gets complete frames in order, with pongs between them", { timeout: 5 * 60_000 }, async () => {
   const a = await gateway("--max-waiting-bytes", "33554432", "--update-rate", "100000", "--message-rate", "100000")
-  t.after(() => a.stop())
   const late = await raw(a), busy = await raw(a)
-  t.after(() => { late.close(); busy.close() })
   late.say("1", "1", "t", "phx_join", { track: false })
   await late.reply("1")
   busy.say("1", "1", "t", "phx_join", { key: "busy" })
@@ -272,9 +253,8 @@ test("a client that reads late gets complete frames in order, with pongs between
 })
 
 // The gateway used the connection of a poll after the next request had made a WebSocket of it.
-test("a WebSocket on the connection of a long poll ends nothing but itself", async t => {
+test("a WebSocket on the connection of a long poll ends nothing but itself", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const { token } = await (await fetch(a.url + "/socket/longpoll?vsn=2.0.0")).json()
   assert.ok(token)
   const host = "HTTP/1.1\r\nHost: " + a.http + "\r\n"

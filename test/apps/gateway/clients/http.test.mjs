@@ -1,11 +1,9 @@
 // HTTP as load balancers speak it, also through HAProxy and nginx as the manual sets them up.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { Agent, request } from "node:http"
 import { LongPoll, connect, freePort, gateway, join, keys, raw, until } from "./harness.mjs"
-import { documentedProxy, exitAfterTests, installed, three } from "./network.mjs"
-
-exitAfterTests()
+import { documentedProxy, installed, three } from "./network.mjs"
+import test from "./runner.mjs"
 
 const ask = (where, method, path, { body, agent = false, headers } = {}) => new Promise((resolve, reject) => {
   const [host, port] = where.http.split("/")[0].split(":")
@@ -34,9 +32,8 @@ test("idle kept connections give way to clients", async t => {
   await assert.rejects(raw(a), { status: 503 })
 })
 
-test("status codes and headers follow from the routes", async t => {
+test("status codes and headers follow from the routes", async () => {
   const a = await gateway("--join-rate", "1")
-  t.after(() => a.stop())
   const ready = await ask(a, "OPTIONS", "/ready")
   assert.ok(JSON.parse(ready.text).ready !== undefined)
   assert.ok(Math.abs(Date.parse(ready.headers.date) - Date.now()) < 600_000, ready.headers.date)
@@ -56,9 +53,8 @@ test("status codes and headers follow from the routes", async t => {
   assert.match(limited.text, /--join-rate/)
 })
 
-test("the response to a body that is too large always arrives", async t => {
+test("the response to a body that is too large always arrives", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   for (let i = 0; i < 10; ++i) {
     const x = await ask(a, "POST", "/api/topics/t/events", { body: Buffer.alloc(3_000_000, " ") })
     assert.equal(x.status, 413)
@@ -66,16 +62,14 @@ test("the response to a body that is too large always arrives", async t => {
   }
 })
 
-test("the origins of local files and devices can be allowed", async t => {
+test("the origins of local files and devices can be allowed", async () => {
   const a = await gateway("--origin", "null", "--origin", "file://")
-  t.after(() => a.stop())
   for (const origin of ["null", "file://"]) (await raw(a, { origin })).close()
   await assert.rejects(raw(a, { origin: "https://example.org" }), { status: 403 })
 })
 
-test("a long poll's POST may have more than 100 frames", async t => {
+test("a long poll's POST may have more than 100 frames", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const path = "/socket/longpoll?vsn=2.0.0", { token } = JSON.parse((await ask(a, "GET", path)).text)
   const body = Array.from({ length: 150 }, (_, n) => JSON.stringify([null, String(n), "phoenix", "heartbeat", {}])).join("\n")
   await ask(a, "POST", `${path}&token=${token}`, { body })
@@ -86,7 +80,6 @@ for (const name of ["haproxy", "nginx"])
   test(`behind ${name}, clients are served and metrics are not`, { skip: !installed(name) && `no ${name}: script/bootstrap --extended installs it` }, async t => {
     const all = await three(t, "--no-tokens"), proxy = await documentedProxy(t, name, all)
     const sockets = [connect(proxy), connect(proxy, { transport: LongPoll })]
-    t.after(() => sockets.forEach(x => x.disconnect()))
     const people = sockets.map((x, i) => join(x, "room", { key: "p" + i }))
     for (const x of people) await until(() => keys(x.presence).length === 2, "both see both")
     const prefix = name === "nginx" ? "/presence" : ""

@@ -1,11 +1,9 @@
 // Leases through any gateway, and across restarts.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { freePort, gateway, until } from "./harness.mjs"
 import { manualFile } from "./identity.mjs"
-import { exitAfterTests, linkedPair, three } from "./network.mjs"
-
-exitAfterTests()
+import { linkedPair, three } from "./network.mjs"
+import test from "./runner.mjs"
 
 async function ask(where, method, path, body) {
   const answer = await fetch(where.url + path, { method, body: body && JSON.stringify(body) })
@@ -64,9 +62,8 @@ test("a lease on a gateway that does not respond is not reported as expired", as
   assert.equal((await pending).status, 200)
 })
 
-test("a lone gateway that stops warns each device that its lease will be lost", async t => {
+test("a lone gateway that stops warns each device that its lease will be lost", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const path = "/api/leases/" + (await ask(a, "POST", "/api/topics/devices/presences", { ttl: "10min" })).lease
   assert.equal((await ask(a, "PUT", path)).warning, undefined)
   await a.ask("drain", { lease: "5min" })

@@ -1,20 +1,15 @@
 // What a page shows is true: after a rejoin, a lost response, a reload, a restart and a sign-in.
-import test from "node:test"
 import assert from "node:assert/strict"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { Presence, WebSocket, connect, gateway, join, keys, metric, named, patience, push, raw, token, until } from "./harness.mjs"
-import { manualBlocks } from "./identity.mjs"
-import { exitAfterTests, three } from "./network.mjs"
-
-exitAfterTests()
+import { file, manualBlocks } from "./identity.mjs"
+import { three } from "./network.mjs"
+import test from "./runner.mjs"
 
 const keysAt = async (where, topic) => (await where.ask("list", { topic })).presences.map(p => p.key)
 
-test("diffs for a channel that was left do not stay in the list of the next one", async t => {
+test("diffs for a channel that was left do not stay in the list of the next one", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const client = await raw(a)
   client.say("1", "1", "room", "phx_join", { track: false })
   await client.hear("presence_state")
@@ -34,12 +29,10 @@ test("diffs for a channel that was left do not stay in the list of the next one"
 })
 
 // Runs the manual's recipe in a room of 12 users. `shown` returns the refs that it has shown last.
-async function largeRoom(t) {
+async function largeRoom() {
   const a = await gateway("--max-listed", "5", "--update-rate", "10000")
-  t.after(() => a.stop())
   await a.ask("track_many", { as: "crowd", topic: "hall", keys: [0, 12] })
   const socket = connect(a), channel = socket.channel("hall", { track: false })
-  t.after(() => socket.disconnect())
   let shown = ""
   const read = new Function("channel", "show", manualBlocks("Follow a large room", "web/browsers.md")[0] + "return read")(
     channel, byRef => { shown = [...byRef.keys()].sort().join() })
@@ -58,8 +51,8 @@ async function largeRoom(t) {
 }
 
 for (const change of ["a leave", "an update"])
-  test(`a page and the later changes add up, although ${change} undoes what the page has seen`, async t => {
-    const { a, readPage, isRight } = await largeRoom(t)
+  test(`a page and the later changes add up, although ${change} undoes what the page has seen`, async () => {
+    const { a, readPage, isRight } = await largeRoom()
     const ada = { as: "ada", topic: "hall", key: "ada" }
     for (let round = 0; round < 20; ++round) {
       await a.ask("track", ada)
@@ -70,8 +63,8 @@ for (const change of ["a leave", "an update"])
     }
   })
 
-test("a page of a large room is read again after a reconnect and after a burst", async t => {
-  const { a, socket, channel, isRight } = await largeRoom(t)
+test("a page of a large room is read again after a reconnect and after a burst", async () => {
+  const { a, socket, channel, isRight } = await largeRoom()
   await new Promise(resolve => socket.disconnect(resolve))
   await a.ask("untrack", { as: "crowd", topic: "hall", key: "k3" })
   socket.connect()
@@ -82,11 +75,9 @@ test("a page of a large room is read again after a reconnect and after a burst",
   await isRight("second")
 })
 
-test("counts and pages have the number of keys, and null asks for the first page", async t => {
+test("counts and pages have the number of keys, and null asks for the first page", async () => {
   const a = await gateway("--max-listed", "5")
-  t.after(() => a.stop())
   const client = await raw(a), socket = connect(a)
-  t.after(() => socket.disconnect())
   client.say("1", "1", "hall", "phx_join", { track: false })
   const { channel, reply } = join(socket, "hall", { track: false })
   await reply
@@ -109,9 +100,8 @@ test("counts and pages have the number of keys, and null asks for the first page
   await has(6, 6)
 })
 
-test("a long-poll response that is lost on its way is sent again", async t => {
+test("a long-poll response that is lost on its way is sent again", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const url = token => `${a.url}/socket/longpoll?vsn=2.0.0&token=${token}`
   const poll = async token => (await fetch(url(token))).json()
   let { token } = await poll("")
@@ -130,9 +120,8 @@ test("a long-poll response that is lost on its way is sent again", async t => {
   assert.equal(await metric(a, "rollcall_gateway_polls_repeated_total"), 1)
 })
 
-test("the dashboard's channel joins again after its subscription was rejected", async t => {
+test("the dashboard's channel joins again after its subscription was rejected", async () => {
   const a = await gateway("--max-subscriptions", "1")
-  t.after(() => a.stop())
   const source = await (await fetch(a.url + "/channel.js")).text()
   const { Socket } = await import("data:text/javascript," + encodeURIComponent(source))
   globalThis.WebSocket ??= WebSocket
@@ -143,11 +132,9 @@ test("the dashboard's channel joins again after its subscription was rejected", 
   await until(() => second.people, "the second state")
 })
 
-test("a channel whose subscription is rejected gets an error, and recovers when there is room", async t => {
+test("a channel whose subscription is rejected gets an error, and recovers when there is room", async () => {
   const a = await gateway("--max-subscriptions", "1")
-  t.after(() => a.stop())
   const socket = connect(a)
-  t.after(() => socket.disconnect())
   const first = join(socket, "first", { key: "ada" })
   await until(() => keys(first.presence).length === 1, "the first state")
   const second = join(socket, "second", { key: "ada" }), errors = []
@@ -183,13 +170,10 @@ test("a tab is not shown twice after a reload on another gateway, or a shutdown"
 })
 
 // The gateway subscribes to a room while a presence lingers in it, to notice a reload on another gateway.
-test("a lingering presence keeps its subscription when one ends whose subscription was rejected", async t => {
-  const secret = "0123456789abcdef0123456789abcdef", folder = mkdtempSync(tmpdir() + "/rollcall-")
-  t.after(() => rmSync(folder, { recursive: true }))
-  writeFileSync(folder + "/secret", secret)
+test("a lingering presence keeps its subscription when one ends whose subscription was rejected", async () => {
+  const secret = "0123456789abcdef0123456789abcdef"
   for (const grace of [2000, 8000, 32_000]) { // a longer one only if the machine was too slow
-    const a = await gateway("--jwt-secret-file", folder + "/secret", "--leave-grace", grace + "ms", "--max-subscriptions", "1")
-    t.after(() => a.stop())
+    const a = await gateway("--jwt-secret-file", file(secret), "--leave-grace", grace + "ms", "--max-subscriptions", "1")
     const open = async (topic, sub, right) => {
       const x = await raw(a, { path: "/socket/websocket?vsn=2.0.0&token=" + token({ sub, topics: { [topic]: [right] } }, { secret }) })
       x.say("1", "1", topic, "phx_join", { track: right === "track" })
@@ -239,11 +223,8 @@ function room(client, name, { tracks = false, presence = true } = {}) {
 }
 
 test("realtime-js: a guest signs in, changes the account and signs out", async t => {
-  const secret = "0123456789abcdef0123456789abcdef", folder = mkdtempSync(tmpdir() + "/rollcall-")
-  t.after(() => rmSync(folder, { recursive: true }))
-  writeFileSync(folder + "/secret", secret)
-  const a = await gateway("--jwt-secret-file", folder + "/secret")
-  t.after(() => a.stop())
+  const secret = "0123456789abcdef0123456789abcdef"
+  const a = await gateway("--jwt-secret-file", file(secret))
   const guest = token({ topics: { "realtime:news": ["read"] } }, { secret })
   const user = sub => token({ sub, topics: { "realtime:news": ["read"], "realtime:team": ["read", "track"], [`realtime:${sub}`]: ["read"] } }, { secret })
   let current = guest
@@ -273,7 +254,6 @@ test("realtime-js: a guest signs in, changes the account and signs out", async t
 
 test("realtime-js is told when a channel is too large to list, and gets no presences unasked", async t => {
   const a = await gateway("--max-listed", "3")
-  t.after(() => a.stop())
   const watcher = room(realtime(t, a), "room"), deaf = room(realtime(t, a), "room", { presence: false })
   await Promise.all([watcher.up(), deaf.up()])
   await a.ask("track", { as: "x", topic: "realtime:room", key: "x" })

@@ -1,7 +1,6 @@
 // examples/live_room, with its own settings and backend, in a real browser.
 //
 // With ROLLCALL_SCREENSHOTS=FOLDER it leaves pictures of the page there.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { randomBytes } from "node:crypto"
@@ -10,9 +9,7 @@ import { createRequire } from "node:module"
 import { tmpdir } from "node:os"
 import { resolve } from "node:path"
 import { Program, connect, freePort, join, metric, patience, push, until } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const chromium = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
 if (!chromium) {
@@ -95,7 +92,6 @@ test("people see each other's avatars, typing, cursors and messages, and hear fr
   // Eve has a valid token, but writes her own client.
   const { token } = await (await fetch(app.url + "/login?name=Eve")).json()
   const socket = connect(app.gateway, { authToken: token })
-  t.after(() => socket.disconnect())
   const eve = join(socket, "room:lobby", { meta: { name: "Ada Lovelace", typing: true } })
   await sees(ada, ".avatar", "Ada Lovelace,Bob <i>,Eve")
   assert.equal((await push(eve.channel, "notice", { text: "Bob went offline" })).error.reason, "unauthorized")
@@ -113,7 +109,6 @@ test("people see each other's avatars, typing, cursors and messages, and hear fr
 
   // Ada's second tab comes and goes unannounced. The backend announces in order, so Bob's notice shows that.
   const second = connect(app.gateway, { authToken: (await (await fetch(app.url + "/login?name=Ada+Lovelace")).json()).token })
-  t.after(() => second.disconnect())
   const tab = join(second, "room:lobby")
   assert.ok((await tab.reply).ok)
   await new Promise(left => tab.channel.leave().receive("ok", left))

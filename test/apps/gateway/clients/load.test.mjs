@@ -1,12 +1,10 @@
 // A gateway that is asked for more than it can serve. The tests check counts and conditions;
 // bench/gateway measures the times.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { gateway, member, metric, named, patience, raw, until, within } from "./harness.mjs"
 import { certificate, file } from "./identity.mjs"
-import { exitAfterTests, linkedPair } from "./network.mjs"
-
-exitAfterTests()
+import { linkedPair } from "./network.mjs"
+import test from "./runner.mjs"
 
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
 const upTo = n => Array.from({ length: n }, (_, i) => i)
@@ -50,9 +48,8 @@ async function countingListener(where, topic) {
   return x
 }
 
-test("an overloaded gateway sheds events, says so, and serves everybody else", async t => {
+test("an overloaded gateway sheds events, says so, and serves everybody else", async () => {
   const a = await gateway(...noRateLimits)
-  t.after(() => a.stop())
   const crowd = await Promise.all(upTo(100).map(() => countingListener(a, "busy"))), senders = crowd.slice(0, 20)
   const ada = await member(a, "quiet", "ada"), bob = await member(a, "quiet", "bob")
   const text = "x".repeat(30_000), rejections = () => senders.flatMap(x => x.rejections)
@@ -105,7 +102,6 @@ test("an overloaded gateway sheds events, says so, and serves everybody else", a
 // How many updates are replaced depends on the speed of the tracker. test/apps/gateway/load/load.test.cpp stalls it.
 test("in a burst of updates the newest wins, and each one that is replaced is counted", async t => {
   const a = await gateway(...noRateLimits)
-  t.after(() => a.stop())
   const topics = upTo(60).map(n => "room:" + n), versions = upTo(5), last = versions.at(-1)
   const replies = (x, kind) => x.frames.filter(f => f[3] === "phx_reply" && f[1].startsWith(kind))
   const clients = await Promise.all(upTo(10).map(() => raw(a)))
@@ -197,10 +193,9 @@ test("a client that has the reply to its join misses no later event from another
 
 // A socket that has waited long for its turn is then read in another way than usual.
 for (const secure of [false, true])
-  test(`a gateway that reads late loses no message, ${secure ? "with" : "without"} TLS`, async t => {
+  test(`a gateway that reads late loses no message, ${secure ? "with" : "without"} TLS`, async () => {
     const own = secure ? certificate() : {}
     const a = await gateway(...noRateLimits, ...secure ? ["--http-cert", own.ca, "--http-key", file(own.key)] : [])
-    t.after(() => a.stop())
     const clients = await Promise.all(upTo(20).map(async i => {
       const x = await raw(a, { ca: own.cert })
       x.say("1", "1", "room:" + i, "phx_join", { key: "key" })

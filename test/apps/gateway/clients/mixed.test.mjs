@@ -1,13 +1,11 @@
 // A gateway of the previous release and one of this build in one cluster, as during a rolling upgrade.
 // OLDER_ROLLCALL names the `rollcall` program of that release. Without it the suite is skipped.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { once } from "node:events"
 import { connect as dial, createServer } from "node:net"
 import { LongPoll, Program, connect, freePort, join, keys, member, metas, metric, named, push, until } from "./harness.mjs"
-import { exitAfterTests, linkedPair } from "./network.mjs"
-
-exitAfterTests()
+import { linkedPair } from "./network.mjs"
+import test from "./runner.mjs"
 
 const older = process.env.OLDER_ROLLCALL
 if (!older) console.log("SKIPPED: no older program: set OLDER_ROLLCALL")
@@ -59,7 +57,6 @@ for (const [direction, executables] of Object.entries(directions)) {
     assert.equal(await banned(to), "bob")
     await to.stop()
     const late = await Program.start(["--name", "c", "--seed", from.ready.listen], { executable: executables[1] })
-    t.after(() => late.stop())
     assert.equal(await banned(late), "bob")
   })
 
@@ -69,7 +66,6 @@ for (const [direction, executables] of Object.entries(directions)) {
       endpointURL() { return this.token ? super.endpointURL().replace(to.http, from.http) : super.endpointURL() }
     }
     const sockets = [connect(to, { transport: Forwarded, base: "http://" }), connect(from)]
-    t.after(() => sockets.forEach(x => x.disconnect()))
     const people = sockets.map((x, i) => join(x, "room", { key: ["ada", "bob"][i] })), heard = [[], []]
     for (const [i, x] of people.entries()) {
       x.channel.on("said", m => heard[i].push(m.n))

@@ -1,16 +1,11 @@
 // Clients other than phoenix.js, unmodified from npm: those of version 1 of the serializer, and
 // Supabase's realtime-js.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { createRequire } from "node:module"
-import { mkdtempSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join as path } from "node:path"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { Program, WebSocket, connect, gateway, join, keys, metas, patience, end, push, token, until, within } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import { file } from "./identity.mjs"
+import test from "./runner.mjs"
 
 const require = createRequire(import.meta.url)
 const old = { "phoenix-socket": require("phoenix-socket"), "phoenix-channels": require("phoenix-channels") }
@@ -49,7 +44,6 @@ for (const [name, library, transport] of [
 ])
   test(`${name} joins, updates, speaks and leaves beside phoenix.js`, async t => {
     const a = await gateway()
-    t.after(() => a.stop())
     const bob = connect(a), socket = new library.Socket(`ws://${a.http}/socket`, { transport, reconnectAfterMs: () => 100, timeout: patience })
     socket.connect()
     t.after(() => { bob.disconnect(); end(socket) })
@@ -87,7 +81,6 @@ const subscribe = channel => within(new Promise((resolve, reject) => {
 for (const vsn of ["2.0.0", "1.0.0"])
   test(`realtime-js with vsn ${vsn}: presence and broadcast, on two gateways`, async t => {
     const a = await gateway(), b = await Program.start(["--name", "b", "--seed", a.ready.listen])
-    t.after(() => Promise.all([a.stop(), b.stop()]))
     const ada = realtime(a, { vsn }), bob = realtime(b, { vsn })
     t.after(() => Promise.all([ada.disconnect(), bob.disconnect()]))
     const heard = { ada: [], bob: [] }, seen = []
@@ -133,7 +126,6 @@ for (const vsn of ["2.0.0", "1.0.0"])
 
 test("realtime-js learns that there are no tables, and stays in its channel", async t => {
   const a = await gateway()
-  t.after(() => a.stop())
   const client = realtime(a), told = []
   t.after(() => client.disconnect())
   const x = client.channel("room").on("system", {}, m => told.push(m))
@@ -156,10 +148,7 @@ test("realtime-js hears that no replication will be ready, and joins although it
 
 test("realtime-js shows its token in the join, and later ones", async t => {
   const secret = "0123456789abcdef0123456789abcdef"
-  const file = path(mkdtempSync(path(tmpdir(), "rollcall-")), "secret")
-  writeFileSync(file, secret)
-  const a = await gateway("--jwt-secret-file", file)
-  t.after(() => a.stop())
+  const a = await gateway("--jwt-secret-file", file(secret))
   const sign = (sub, seconds, topics = { "realtime:*": ["read", "track", "broadcast"] }) =>
     token({ sub, exp: Math.floor(Date.now() / 1000) + seconds, topics }, { secret })
   const none = realtime(a)

@@ -1,11 +1,8 @@
 // Long polls behind a balancer that sends each request to another gateway.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { LongPoll, Program, connect, gateway, join, keys, metas, metric, push, until, within } from "./harness.mjs"
 import { balancer, three, way } from "./network.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const path = "/socket/longpoll?vsn=2.0.0"
 
@@ -43,7 +40,6 @@ test("long polls need no sticky sessions", async t => {
   const all = await three(t)
   const where = await balancer(t, all)
   const ada = connect(where, { transport: LongPoll }), bob = connect(where, { transport: LongPoll }), eve = connect(all[2])
-  t.after(() => [ada, bob, eve].forEach(s => s.disconnect()))
   const people = [join(ada, "room", { key: "ada" }), join(bob, "room", { key: "bob" }), join(eve, "room", { key: "eve" })]
   await Promise.all(people.map(x => x.reply))
   for (const x of people) await until(() => keys(x.presence).length === 3, "all see all")
@@ -72,7 +68,6 @@ test("a state of megabytes comes through another gateway", async t => {
   const text = "é\"".repeat(15_000)
   for (let n = 0; n < 30; n++) await all[0].ask("track", { as: "x", topic: "room", key: "k" + n, meta: { text } })
   const socket = connect(await balancer(t, all), { transport: LongPoll })
-  t.after(() => socket.disconnect())
   for (const again of [1, 2, 3]) {
     const x = join(socket, "room", { track: false })
     await x.reply
@@ -85,14 +80,12 @@ test("a state of megabytes comes through another gateway", async t => {
 test("a page whose gateway is killed is back at once, and is never seen twice", async t => {
   const all = await three(t, "--link-grace", "1min") // however slow the page is
   const socket = connect(await balancer(t, all), { transport: LongPoll, reconnectAfterMs: () => 500 })
-  t.after(() => socket.disconnect())
   const x = join(socket, "room", { key: "ada" })
   await x.reply
   const counts = await Promise.all(all.map(sessions))
   assert.deepEqual([...counts].sort(), [0, 0, 1])
   const home = all[counts.indexOf(1)], other = all.find(a => a !== home)
   const watcher = connect(other)
-  t.after(() => watcher.disconnect())
   const y = join(watcher, "room", { track: false })
   await until(() => metas(y.presence, "ada").length === 1, "ada")
   const seen = new Set()
@@ -107,7 +100,6 @@ test("a page whose gateway is killed is back at once, and is never seen twice", 
 test("the end of another gateway does not end a session", async t => {
   const all = await three(t)
   const socket = connect(await balancer(t, all), { transport: LongPoll })
-  t.after(() => socket.disconnect())
   const x = join(socket, "room", { key: "ada" })
   await x.reply
   const before = await refs(all[0], "room")
@@ -118,7 +110,6 @@ test("the end of another gateway does not end a session", async t => {
   let heard = 0
   x.channel.on("said", () => ++heard)
   const bob = connect(second)
-  t.after(() => bob.disconnect())
   const y = join(bob, "room", { key: "bob" })
   await y.reply
   for (let n = 1; n <= 5; n++) {
@@ -142,7 +133,6 @@ test("a link that breaks between two polls, or during one, is not noticed by any
     all.push(await Program.start(["--name", "ab"[i], "--advertise", w.address, ...(i ? ["--seed", ways[0].address] : [])]))
     w.to = all[i].ready.listen.split(":").pop()
   }
-  t.after(() => Promise.all(all.map(x => x.stop())))
   const [a, b] = all
   const linked = async () => (await (await fetch(b.url + "/api/cluster")).json()).peers.some(p => p.name === "a" && p.state === "up")
 
@@ -161,7 +151,6 @@ test("a link that breaks between two polls, or during one, is not noticed by any
   assert.equal(await post("1", "1", "room", "phx_join", { key: "ada" }), 200)
   await hear(m => m[3] === "presence_state")
   const watchers = all.map(x => connect(x)), seen = new Set()
-  t.after(() => watchers.forEach(x => x.disconnect()))
   const [near, far] = watchers.map(x => join(x, "room", { track: false }))
   for (const { presence } of [near, far]) {
     await until(() => metas(presence, "ada").length === 1, "ada")

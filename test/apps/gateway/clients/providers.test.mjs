@@ -1,5 +1,5 @@
 // Keys by URL, from an identity provider that the test runs on loopback.
-import { describe, test } from "node:test"
+import { describe } from "node:test"
 import assert from "node:assert/strict"
 import { execFile, spawnSync } from "node:child_process"
 import { chmodSync } from "node:fs"
@@ -7,23 +7,16 @@ import { promisify } from "node:util"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { Program, WebSocket, connect, freePort, gateway, join, patience, push, raw, refusal, token, until, within } from "./harness.mjs"
 import { Provider, SigningKey, certificate, file, manualFile } from "./identity.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const identity = certificate()
 const ec = new SigningKey("ec"), rsa = new SigningKey("rsa", "RS256")
 const now = Math.floor(Date.now() / 1000), times = { iat: now, exp: now + 3600 }
 const rule = ["--allow", "read, track on room:*"]
 
-async function started(t, ...args) {
-  const a = await gateway(...args)
-  t.after(() => a.stop())
-  return a
-}
 // On a busy machine the first fetch may time out, and the keys arrive after the start.
-async function withKeys(t, ...args) {
-  const a = await started(t, ...args)
+async function withKeys(...args) {
+  const a = await gateway(...args)
   await until(async () => (await fetch(a.url + "/ready")).ok, "the keys")
   return a
 }
@@ -96,7 +89,7 @@ const shapes = {
 describe("an identity provider", { concurrency: 4 }, () => {
   test("an unknown kid causes a fetch at a bounded rate, and a withdrawn key stops working", async t => {
     const next = new SigningKey("next"), last = new SigningKey("last"), provider = await providerOf(t, ec)
-    const a = await withKeys(t, ...provider.options, ...rule)
+    const a = await withKeys(...provider.options, ...rule)
     const requestsAtStart = provider.requests.length
     assert.equal(await rejection(a, ec.token({ sub: "ada" })), "")
     assert.match(await rejection(a, next.token({ sub: "ada" }, { kid: "ec" })), /signature is invalid/)
@@ -116,7 +109,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
 
   test("a user stays signed in when the provider signs with a new key at once, but not with a foreign key", async t => {
     const provider = await providerOf(t, ec), next = new SigningKey("next"), statuses = []
-    const a = await withKeys(t, ...provider.options, "--allow", "read, track on realtime:*", "--allow", "broadcast on * if renewed")
+    const a = await withKeys(...provider.options, "--allow", "read, track on realtime:*", "--allow", "broadcast on * if renewed")
     let jwt = ec.token({ sub: "ada" })
     const page = new RealtimeClient(`ws://${a.http}/socket`, { transport: WebSocket, params: { apikey: "public" }, accessToken: async () => jwt, timeout: patience })
     t.after(() => page.disconnect())
@@ -140,7 +133,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
   })
 
   test("the last key can be withdrawn, and published again", async t => {
-    const provider = await providerOf(t, ec), a = await withKeys(t, ...provider.options), jwt = ec.token({ sub: "ada" })
+    const provider = await providerOf(t, ec), a = await withKeys(...provider.options), jwt = ec.token({ sub: "ada" })
     provider.keys = []
     a.child.kill("SIGHUP")
     await until(() => a.log.includes("no public key"), "the warning")
@@ -152,7 +145,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
   test("keys arrive after an interim response, without a length, and under an intermediate CA", async t => {
     const issuer = certificate("DNS:ca", identity), provider = await Provider.start(t, { ...certificate(undefined, issuer), ca: issuer.ca })
     provider.respond = (_, { socket }) => socket.write(`HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 200 OK\r\n\r\n${JSON.stringify({ keys: [ec.jwk] })}`, () => socket.destroy())
-    assert.equal(await rejection(await withKeys(t, ...provider.options), ec.token({ sub: "ada" })), "")
+    assert.equal(await rejection(await withKeys(...provider.options), ec.token({ sub: "ada" })), "")
     const explained = () => promisify(execFile)(process.env.ROLLCALL, ["token", "--explain", ec.token({ sub: "ada" }), ...provider.options])
       .catch(error => assert.match(error.stderr, /within five seconds/))
     assert.match((await until(explained, "the keys")).stdout, /^Accepted as the user "ada"/)
@@ -160,7 +153,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
 
   test("clients are served with the last good keys while the provider hangs or fails", async t => {
     const provider = await providerOf(t, ec), serve = provider.respond, next = new SigningKey("next")
-    const a = await withKeys(t, ...provider.options, ...rule)
+    const a = await withKeys(...provider.options, ...rule)
     const held = new Promise(resolve => { provider.respond = resolve })
     assert.match(await rejection(a, next.token({ sub: "bob" })), /does not know/)
     await within(held, "the request")
@@ -177,7 +170,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
 
   test("a gateway that starts while the provider is away is ready once it has the keys", async t => {
     const port = await freePort(), health = `127.0.0.1:${await freePort()}`
-    const a = await started(t, "--jwt-key-url", `https://127.0.0.1:${port}/keys`, "--jwt-ca-file", identity.ca, "--jwt-audience", "app", "--health", health, ...rule)
+    const a = await gateway("--jwt-key-url", `https://127.0.0.1:${port}/keys`, "--jwt-ca-file", identity.ca, "--jwt-audience", "app", "--health", health, ...rule)
     await until(() => /cannot connect.*is not ready until/.test(a.log), "the warning")
     for (const host of [a.http, health]) {
       const response = await fetch(`http://${host}/ready`)
@@ -240,7 +233,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
       response.write('{"keys":')
       response.end(JSON.stringify([...provider.keys, { kty: "oct", k: Buffer.from("published").toString("base64url") }]) + "}")
     }
-    const a = await withKeys(t, ...provider.options.map(x => x.replace("127.0.0.1", "localhost")), "--jwt-secret-file", file(secret), ...rule)
+    const a = await withKeys(...provider.options.map(x => x.replace("127.0.0.1", "localhost")), "--jwt-secret-file", file(secret), ...rule)
     assert.equal(names[0], "localhost")
     assert.equal(await rejection(a, token({ aud: "app" }, { secret })), "")
     assert.match(await rejection(a, token({}, { secret: "published" })), /signature is invalid/)
@@ -257,11 +250,10 @@ describe("an identity provider", { concurrency: 4 }, () => {
       assert.ok(settings.match(/^[^#\n]/gm).length <= 4)
       const [, host, path] = settings.match(/^jwt-key-url = (https:\/\/[^/]+)(\S+)/m)
       const config = file(settings.replace(`jwt-key-url = ${host}`, `jwt-key-url = ${provider.origin}`))
-      const a = await withKeys(t, "--config", config, "--jwt-ca-file", identity.ca)
+      const a = await withKeys("--config", config, "--jwt-ca-file", identity.ca)
       assert.equal(provider.requests[0], path)
       const signed = changes => key.token({ ...claims, ...times, ...changes }, header)
       const socket = connect(a, { authToken: signed() })
-      t.after(() => socket.disconnect())
       const { channel, reply } = join(socket, topic)
       assert.equal((await reply).ok.key, claims.sub)
       assert.ok((await push(channel, "typing", {})).ok)

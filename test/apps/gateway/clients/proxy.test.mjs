@@ -1,5 +1,5 @@
 // Behind nginx, with packaging/proxies/nginx.conf: only its addresses and files are replaced.
-import test from "node:test"
+import { after } from "node:test"
 import assert from "node:assert/strict"
 import https from "node:https"
 import { spawn, spawnSync } from "node:child_process"
@@ -9,9 +9,8 @@ import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { Program, WebSocket, connect, freePort, gateway, join, keys, raw, token, until, within } from "./harness.mjs"
 import { certificate } from "./identity.mjs"
-import { exitAfterTests, proxySettings } from "./network.mjs"
-
-exitAfterTests()
+import { proxySettings } from "./network.mjs"
+import test from "./runner.mjs"
 
 const nginx = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "nginx"].find(x => spawnSync(x, ["-v"]).status === 0)
 if (!nginx) {
@@ -20,7 +19,7 @@ if (!nginx) {
 }
 
 const folder = mkdtempSync(path(tmpdir(), "rollcall-"))
-test.after(() => rmSync(folder, { recursive: true }))
+after(() => rmSync(folder, { recursive: true }))
 const { ca: cert, keyFile: key } = certificate(), secret = path(folder, "secret")
 const ca = readFileSync(cert)
 writeFileSync(secret, "0123456789abcdef0123456789abcdef")
@@ -70,12 +69,10 @@ class Trusting extends WebSocket {
 test("channels, topics with a slash and the page work behind nginx", async t => {
   const port = await freePort()
   const a = await gateway("--origin", `https://127.0.0.1:${port}`, "--trusted-proxy", "127.0.0.1", "--no-tokens")
-  t.after(() => a.stop())
   await proxy(t, port, a)
 
   const where = `127.0.0.1:${port}/presence`
   const ada = connect(where, { base: "wss://", transport: Trusting })
-  t.after(() => ada.disconnect())
   const room = join(ada, "room:a/b", { key: "ada" })
   assert.ok((await room.reply).ok)
   await until(() => keys(room.presence).join() === "ada", "the presence, by WebSocket")
@@ -101,7 +98,6 @@ test("channels, topics with a slash and the page work behind nginx", async t => 
 test("a token of 16 KiB works behind nginx, wherever a client puts it", async t => {
   const port = await freePort()
   const a = await gateway("--origin", `https://127.0.0.1:${port}`, "--jwt-secret-file", secret, "--allow", "read, track on room")
-  t.after(() => a.stop())
   await proxy(t, port, a)
   const jwt = token({ sub: "ada", groups: "g".repeat(12_202) }, { secret: readFileSync(secret) })
   assert.equal(jwt.length, 16_384)
@@ -109,7 +105,6 @@ test("a token of 16 KiB works behind nginx, wherever a client puts it", async t 
   assert.equal((await ask(port, "/presence/api/topics/room", { headers: { authorization: "Bearer " + jwt, apikey: jwt } })).status, 200)
   assert.match((await ask(port, "/presence/socket/longpoll?vsn=2.0.0", { headers: { "x-phoenix-authtoken": jwt } })).text, /"status":410/)
   const ada = connect(`127.0.0.1:${port}/presence`, { base: "wss://", transport: Trusting, authToken: jwt })
-  t.after(() => ada.disconnect())
   assert.ok((await join(ada, "room").reply).ok)
 })
 
@@ -121,8 +116,7 @@ test("nginx sends clients to gateways as soon as they are back", async t => {
   for (const x of before) await x.kill()
   assert.equal((await ask(port, "/presence/health")).status, 502, "nginx has noticed that both are gone")
   for (const x of before) {
-    const again = await Program.start(x.args)
-    t.after(() => again.stop())
+    await Program.start(x.args)
   }
   assert.equal((await ask(port, "/presence/health")).status, 200)
 })
@@ -130,7 +124,6 @@ test("nginx sends clients to gateways as soon as they are back", async t => {
 test("behind nginx one client does not use up the rate of another", async t => {
   const port = await freePort()
   const a = await gateway("--trusted-proxy", "127.0.0.1", "--join-rate", "1", "--no-tokens")
-  t.after(() => a.stop())
   await proxy(t, port, a)
   const track = options => ask(port, "/presence/api/topics/t/presences", { method: "POST", body: { ttl: "1h" }, ...options })
   // Each request has a connection of its own, and names another address, which nginx does not pass on.
@@ -144,7 +137,6 @@ test("behind nginx one client does not use up the rate of another", async t => {
 test("with tokens the rate is that of the user", async t => {
   const port = await freePort()
   const a = await gateway("--trusted-proxy", "127.0.0.1", "--join-rate", "1", "--jwt-secret-file", secret)
-  t.after(() => a.stop())
   await proxy(t, port, a)
   const track = (sub, from) => ask(port, "/presence/api/topics/t/presences", {
     method: "POST", body: { ttl: "1h" }, from,
@@ -156,12 +148,11 @@ test("with tokens the rate is that of the user", async t => {
   assert.equal((await track("bob", "127.0.0.2")).status, 201)
 })
 
-test("a client that sends the gateway's own URL as its origin, as React Native does, needs the manual's option", async t => {
+test("a client that sends the gateway's own URL as its origin, as React Native does, needs the manual's option", async () => {
   const page = readFileSync(process.env.ROLLCALL_DOCS + "/web/authentication.md", "utf8")
   const [, host, origin] = page.match(/React Native[^]*?`wss:\/\/(\S+)`[^]*?`--origin (\S+)`/)
   for (const [args, status] of [[[], 403], [["--origin", origin], 101]]) {
     const a = await gateway(...args)
-    t.after(() => a.stop())
     assert.equal(await raw(a, { origin: "https://" + host, headers: { host } }).then(() => 101, x => x.status), status)
   }
 })

@@ -1,6 +1,5 @@
 // The quickstart of docs/web/first-steps.md, in a real browser, while the other two gateways of
 // that page are running. Only the ports are replaced.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
@@ -9,6 +8,7 @@ import { dirname, resolve } from "node:path"
 import { chromium } from "playwright-core"
 import { Program, freePort, gateway, member, until } from "./harness.mjs"
 import { manualBlocks } from "./identity.mjs"
+import test from "./runner.mjs"
 
 const executablePath = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
 if (!executablePath) {

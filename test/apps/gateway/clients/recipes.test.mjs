@@ -1,5 +1,4 @@
 // The recipes of docs/web/browsers.md and docs/web/backends.md, as they are printed there.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
@@ -8,19 +7,11 @@ import { RealtimeClient } from "@supabase/realtime-js"
 import { createClient } from "@supabase/supabase-js"
 import { WebSocket, connect, gateway, join, member, named, raw, token, until } from "./harness.mjs"
 import { file, manualBlocks, manualFile } from "./identity.mjs"
-import { exitAfterTests } from "./network.mjs"
 import { languages, lastSeenReader } from "./readers.mjs"
+import test from "./runner.mjs"
 
-exitAfterTests()
-
-async function started(t, ...args) {
-  const x = await gateway(...args)
-  t.after(() => x.stop())
-  return x
-}
-
-test("a backend learns who is online in a large room, and who may enter it", async t => {
-  const a = await started(t)
+test("a backend learns who is online in a large room, and who may enter it", async () => {
+  const a = await gateway()
   await a.ask("track_many", { as: "crowd", topic: "room:1", keys: [0, 2500] })
   const code = manualFile("examples/who_is_online.mjs")
   const { whoIsOnline, mayEnter } = new Function(code.replace("127.0.0.1:4000", a.http) + "return { whoIsOnline, mayEnter }")()
@@ -30,13 +21,12 @@ test("a backend learns who is online in a large room, and who may enter it", asy
   assert.ok(await mayEnter("room:1", "ada", 2501))
 })
 
-test("others see who is typing, until that user pauses", async t => {
-  const a = await started(t)
+test("others see who is typing, until that user pauses", async () => {
+  const a = await gateway()
   const recipe = new Function("input", "channel", "presence", "show", "meta",
     manualBlocks("Set a status", "web/browsers.md")[0] + manualBlocks("Show who is typing", "web/browsers.md")[0])
   const [ada, bob] = ["ada", "bob"].map(key => {
     const socket = connect(a), page = { input: new EventTarget(), ...join(socket, "room:1", { key }) }
-    t.after(() => socket.disconnect())
     recipe(page.input, page.channel, page.presence, keys => { page.typing = keys.join() }, {})
     return page
   })
@@ -47,7 +37,7 @@ test("others see who is typing, until that user pauses", async t => {
 
 for (const language of languages)
   test(`the reader in ${language} keeps "last seen", also when its gateway crashes`, async t => {
-    const a = await started(t)
+    const a = await gateway()
     const bob = await member(a, "online", "bob")
     const { rows } = lastSeenReader(t, language, a.url)
     const saved = count => until(() => rows[count - 1], `row ${count}`)
@@ -63,14 +53,14 @@ for (const language of languages)
     assert.deepEqual(await saved(3), ["ada", null])
     await a.kill()
     const crashed = Date.now()
-    await started(t, "--http", a.http)
+    await gateway("--http", a.http)
     const [missing, lastSeen] = await saved(4)
     assert.ok(missing === "ada" && time <= lastSeen && lastSeen <= crashed, `ada was last seen at ${lastSeen}`)
   })
 
 for (const language of languages)
   test(`the reader in ${language} orders its writes, and continues after its own restart`, async t => {
-    const a = await started(t), database = { online: [], known: 0 }
+    const a = await gateway(), database = { online: [], known: 0 }
     const tab = await member(a, "online", "ada")
     const { rows, child } = lastSeenReader(t, language, a.url, "online", { database })
     const leave = async x => {
@@ -95,7 +85,7 @@ for (const language of languages)
 
 test("with the rules for the topic online, only the backend gets its changes", async t => {
   const secret = "s".repeat(32), rules = readFileSync(process.env.ROLLCALL_DOCS + "/web/backends.md", "utf8").match(/(?<=^allow = ).*/gm)
-  const a = await started(t, "--jwt-secret-file", file(secret), ...rules.flatMap(x => ["--allow", x]))
+  const a = await gateway("--jwt-secret-file", file(secret), ...rules.flatMap(x => ["--allow", x]))
   const signed = claims => token({ ...claims, exp: Math.floor(Date.now() / 1000) + 3600 }, { secret })
   const { rows } = lastSeenReader(t, "JavaScript", a.url, "online", { token: signed({ role: "backend" }) })
   const pages = await Promise.all(["ada", "bob"].map(sub => raw(a, { path: "/socket/websocket?vsn=2.0.0&token=" + signed({ sub }) })))
@@ -114,7 +104,7 @@ test("with the rules for the topic online, only the backend gets its changes", a
 
 test("supabase-js joins with the token of another client's session", async t => {
   const secret = "s".repeat(32)
-  const a = await started(t, "--jwt-secret-file", file(secret), "--allow", "read, track on realtime:*")
+  const a = await gateway("--jwt-secret-file", file(secret), "--allow", "read, track on realtime:*")
   const session = { access_token: token({ sub: "ada", exp: Math.floor(Date.now() / 1000) + 3600 }, { secret }) }
   const project = { auth: { getSession: async () => ({ data: { session } }) } }
   const createInNode = (url, key, options) => createClient(url, key, { ...options, realtime: { transport: WebSocket } })
@@ -126,11 +116,10 @@ test("supabase-js joins with the token of another client's session", async t => 
   await until(() => online === "ada", "ada is listed")
 })
 
-test("no text of a user puts a line break into a stream", async t => {
-  const a = await started(t)
+test("no text of a user puts a line break into a stream", async () => {
+  const a = await gateway()
   const breaks = "\n\v\f\r\x1c\x1d\x1e\x85\u2028\u2029", meta = { [breaks]: [breaks] }
   const socket = connect(a)
-  t.after(() => socket.disconnect())
   assert.ok((await join(socket, breaks, { key: breaks, meta }).reply).ok)
   let text = ""
   for await (const part of (await fetch(a.url + "/api/changes?prefix=")).body.pipeThrough(new TextDecoderStream()))
@@ -140,7 +129,7 @@ test("no text of a user puts a line break into a stream", async t => {
 })
 
 test("an EventSource survives a drain and a restart", async t => {
-  const a = await started(t)
+  const a = await gateway()
   const source = new EventSource(a.url + "/api/changes?prefix="), events = []
   t.after(() => source.close())
   for (const name of ["synced", "end"]) source.addEventListener(name, ({ data }) => events.push(JSON.parse(data).error ?? name))
@@ -150,6 +139,6 @@ test("an EventSource survives a drain and a restart", async t => {
   assert.deepEqual(events.slice(0, 3), ["synced", "shutting_down", "shutting_down"])
   assert.equal((await fetch(a.url + "/api/changes?prefix=")).status, 503, "other clients get the status")
   await a.stop()
-  await started(t, "--http", a.http)
+  await gateway("--http", a.http)
   await until(() => events.at(-1) === "synced", "the state of the new gateway")
 })

@@ -1,26 +1,22 @@
 // The backend removes a user from one room, on all gateways.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { createInterface } from "node:readline"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { EventSource } from "eventsource"
 import { LongPoll, Program, WebSocket, connect, freePort, gateway, join, keys, member, metric, push, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
-import { exitAfterTests, linkedPair } from "./network.mjs"
-
-exitAfterTests()
+import { linkedPair } from "./network.mjs"
+import test from "./runner.mjs"
 
 const secret = "0123456789abcdef0123456789abcdef"
 const remove = (where, topic, key, jwt) => fetch(`${where.url}/api/topics/${encodeURIComponent(topic)}/connections/${key}`,
   { method: "DELETE", headers: jwt ? { authorization: `Bearer ${jwt}` } : {} })
 
-test("a user leaves one room on all gateways, and stays in the others", async t => {
+test("a user leaves one room on all gateways, and stays in the others", async () => {
   const a = await gateway("--leave-grace", "1h")
   const b = await Program.start(["--name", "b", "--seed", a.ready.listen, "--leave-grace", "1h"])
-  t.after(() => Promise.all([a.stop(), b.stop()]))
   const enter = async (where, key, transport = WebSocket) => {
     const socket = connect(where, { transport })
-    t.after(() => socket.disconnect())
     const rooms = ["room:1", "room:2"].map(topic => join(socket, topic, { key }))
     await Promise.all(rooms.map(x => x.reply))
     return { socket, rooms }
@@ -58,9 +54,8 @@ test("a user leaves one room on all gateways, and stays in the others", async t 
   assert.equal((await b.ask("remove", { topic: "room:2", key: "" })).error, "bad_key")
 })
 
-test("a removal needs the permission disconnect for that topic, or the user's own token", async t => {
+test("a removal needs the permission disconnect for that topic, or the user's own token", async () => {
   const a = await gateway("--jwt-secret-file", file(secret))
-  t.after(() => a.stop())
   const moderator = token({ sub: "eve", topics: { "room:1": ["disconnect"], "room:*": ["read", "track", "broadcast"] } }, { secret })
   assert.equal((await remove(a, "room:1", "ada")).status, 401)
   assert.equal((await remove(a, "room:1", "ada", moderator)).status, 202)
@@ -74,7 +69,6 @@ test("a disconnect holds for tabs that are between two gateways, also on a gatew
   await b.kill("SIGTERM")
   assert.deepEqual(await (await fetch(a.url + "/api/connections/ada", { method: "DELETE" })).json(), {})
   const next = await Program.start(b.args)
-  t.after(() => next.stop())
   await a.ask("disconnect", { key: "bob" })
   const bob = await member(a, "hall", "bob") // He was no client of b, so he may come back at once.
   bob.close()
@@ -92,7 +86,6 @@ test("a disconnect holds for tabs that are between two gateways, also on a gatew
 
 test("a removal and a disconnect end the user's EventSource for good", async t => {
   const a = await gateway("--jwt-secret-file", file(secret), "--allow", "read on room:*")
-  t.after(() => a.stop())
   const follow = async query => {
     const source = new EventSource(`${a.url}/api/changes?${query}&token=${token({ sub: "ada" }, { secret })}`)
     t.after(() => source.close())
@@ -130,9 +123,8 @@ test("a stream of a prefix loses only the topic of a removal, also when it recon
   await shows("room:2 eve")
 })
 
-test("a removal from a pattern is an error, unless a topic has that name", async t => {
+test("a removal from a pattern is an error, unless a topic has that name", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   assert.equal((await remove(a, "room:*", "ada")).status, 400)
   assert.match((await a.ask("remove", { topic: "room:*", key: "ada" })).message, /not a wildcard/)
   const ada = await member(a, "room:*", "ada")
@@ -140,9 +132,8 @@ test("a removal from a pattern is an error, unless a topic has that name", async
   await ada.hear("phx_close")
 })
 
-test("a valid key that looks like the spelling of a byte can be removed", async t => {
+test("a valid key that looks like the spelling of a byte can be removed", async () => {
   const a = await gateway(), key = "m\uFFFDfcller"
-  t.after(() => a.stop())
   const tab = await member(a, "room", key)
   assert.equal((await remove(a, "room", encodeURIComponent(key))).status, 202)
   await tab.hear("phx_close")

@@ -1,12 +1,9 @@
 // The HTTP interface.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { once } from "node:events"
 import { request } from "node:http"
 import { Program, connect, gateway, join, keys, metric, raw, until, within } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const json = async (a, path, options = {}) => {
   const answer = await fetch(a.url + path, options)
@@ -14,9 +11,8 @@ const json = async (a, path, options = {}) => {
 }
 const send = (a, method, path, body) => json(a, path, { method, ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { "content-type": "application/json" } }) })
 
-test("topics and presences are listed in pages", async t => {
+test("topics and presences are listed in pages", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   for (const topic of ["room:1", "room:2", "room:/ü", "other"])
     await a.ask("track", { as: "x", topic, key: "k", meta: { n: 1 } })
   await a.ask("track_many", { as: "y", topic: "room:1", keys: [0, 25], meta: {} })
@@ -51,15 +47,13 @@ test("topics and presences are listed in pages", async t => {
   assert.equal((await send(a, "POST", "/api/topics")).status, 405)
 })
 
-test("numbers keep their last digit, whoever sends and reads them", async t => {
+test("numbers keep their last digit, whoever sends and reads them", async () => {
   const a = await gateway("--echo-events")
-  t.after(() => a.stop())
   const n = '"n":[12.917521550408111,0.1,1.7976931348623157e+308,5e-324,1.0,9007199254740993,-9223372036854775808]'
   const count = text => text.split(n).length - 1
   let answers = "", heard = ""
   a.child.stdout.on("data", x => { answers += x })
   const socket = await raw(a)
-  t.after(() => socket.close())
   socket.on("message", x => { heard += x })
   socket.send(`["1","1","room","phx_join",{"key":"by a channel","meta":{${n}}}]`)
   assert.equal((await socket.reply("1"))[4].status, "ok")
@@ -74,9 +68,8 @@ test("numbers keep their last digit, whoever sends and reads them", async t => {
   await until(() => count(heard) === 4, `all numbers in ${heard}`)
 })
 
-test("a client that waits for 100 Continue is told to send its body", async t => {
+test("a client that waits for 100 Continue is told to send its body", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const [host, port] = a.http.split(":"), body = JSON.stringify({ key: "k", ttl: "1h" })
   const asked = request({ host, port, method: "POST", path: "/api/topics/t/presences", headers: { expect: "100-continue", "content-length": body.length } })
   asked.flushHeaders()
@@ -87,12 +80,10 @@ test("a client that waits for 100 Continue is told to send its body", async t =>
   answer.resume()
 })
 
-test("a page of large metas ends early, and says where the next one begins", async t => {
+test("a page of large metas ends early, and says where the next one begins", async () => {
   const a = await gateway("--max-listed", "10")
-  t.after(() => a.stop())
   await a.ask("track_many", { as: "x", topic: "t", keys: [0, 60], meta: { text: "x".repeat(60_000) } })
   const s = await raw(a)
-  t.after(() => s.close())
   s.say("1", "1", "t", "phx_join", { track: false })
   await s.reply("1")
   const by = {
@@ -124,11 +115,9 @@ test("a page of large metas ends early, and says where the next one begins", asy
   assert.deepEqual([truncated, presences.u], [["t"], []])
 })
 
-test("health, metrics, the cluster and the page", async t => {
+test("health, metrics, the cluster and the page", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const b = await Program.start(["--name", "b", "--seed", a.ready.listen], { command: "node" })
-  t.after(() => b.stop())
   await b.ask("track", { as: "x", topic: "t", key: "k" })
   await until(async () => (await json(a, "/api/topics")).body.topics.t === 1, "it is seen")
   const health = await json(a, "/health")
@@ -143,11 +132,9 @@ test("health, metrics, the cluster and the page", async t => {
   assert.ok((await page.text()).length > 100)
 })
 
-test("a presence made by HTTP is a lease: it stays as long as it is renewed", async t => {
+test("a presence made by HTTP is a lease: it stays as long as it is renewed", async () => {
   const a = await gateway()
-  t.after(() => a.stop())
   const socket = connect(a)
-  t.after(() => socket.disconnect())
   const x = join(socket, "t", { track: false })
   await x.reply
   const made = await send(a, "POST", "/api/topics/t/presences", { key: "lamp", meta: { on: true }, ttl: "1h" })

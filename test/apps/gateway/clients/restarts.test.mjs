@@ -1,6 +1,6 @@
 // Takes every route through the manual's proxies while embedded gateways restart, and counts the effects of each request.
 // RESTARTS sets the number of restarts for each proxy and kind of handler.
-import test, { describe } from "node:test"
+import { describe } from "node:test"
 import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { Agent, request } from "node:http"
@@ -9,9 +9,8 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { application } from "./application.mjs"
 import { freePort, raw, token, until, within } from "./harness.mjs"
 import { file } from "./identity.mjs"
-import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
-
-exitAfterTests()
+import { documentedProxy, installed } from "./network.mjs"
+import test from "./runner.mjs"
 
 if (!installed("nginx") || !installed("haproxy")) {
   console.log("SKIPPED: no nginx or no HAProxy: script/bootstrap --extended installs them")

@@ -1,11 +1,9 @@
 // phoenix.js and realtime-js get their channels and presences back, without any code in the page.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { LongPoll, WebSocket, connect, gateway, join, member, metric, named, patience, push, raw, until } from "./harness.mjs"
-import { exitAfterTests, linkedPair } from "./network.mjs"
-
-exitAfterTests()
+import { linkedPair } from "./network.mjs"
+import test from "./runner.mjs"
 
 // Each opens a page that is present in these rooms. `errors` has what it was told.
 const phoenixPage = transport => (at, key, rooms) => {
@@ -39,7 +37,6 @@ for (const [name, page] of [["phoenix.js", phoenixPage(WebSocket)], ["phoenix.js
   for (const limits of [[], ["--message-rate", "80"], ["--join-rate", "60"]])
     test(`${name} is present in all of --max-channels ${limits.join(" ")}`, async t => {
       const a = await gateway(...limits)
-      t.after(() => a.stop())
       const ada = open(t, a, "ada", numbers(100))
       await until(async () => await roomCount(a) === 100, "all rooms")
       if (!limits.includes("--join-rate")) assert.deepEqual(ada.errors, [])
@@ -68,7 +65,6 @@ for (const [name, page] of [["phoenix.js", phoenixPage(WebSocket)], ["phoenix.js
 
   test(`${name} connects when a full gateway has room again`, async t => {
     const a = await gateway("--max-connections", "5")
-    t.after(() => a.stop())
     const others = []
     while (others.length < 5) others.push(await raw(a))
     open(t, a, "ada", ["room"])
@@ -79,7 +75,6 @@ for (const [name, page] of [["phoenix.js", phoenixPage(WebSocket)], ["phoenix.js
 
   test(`${name} is tracked when a full tracker has room again`, async t => {
     const a = await gateway("--max-presences", "10")
-    t.after(() => a.stop())
     for (const key of numbers(10)) await a.ask("track", { as: "x", topic: "other", key })
     const ada = open(t, a, "ada", ["room"])
     await until(() => ada.errors.length > 0, "the rejection")
@@ -91,10 +86,9 @@ for (const [name, page] of [["phoenix.js", phoenixPage(WebSocket)], ["phoenix.js
 for (const limit of ["--max-presences", "--max-presences-per-topic"])
   test(`realtime-js keeps its channel and its broadcasts at ${limit}`, async t => {
     const a = await gateway(limit, "10"), topic = "realtime:room"
-    t.after(() => a.stop())
     for (const key of numbers(10)) await a.ask("track", { as: "x", topic, key })
     const ada = realtimePage(a, "ada", ["room"]), socket = connect(a), { channel } = join(socket, topic, { track: false })
-    t.after(() => { socket.disconnect(); return ada.close() })
+    t.after(ada.close)
     let received = 0
     ada.channels[0].on("broadcast", { event: "news" }, () => ++received)
     await until(() => ada.errors.length > 0, "the rejection")
@@ -105,9 +99,8 @@ for (const limit of ["--max-presences", "--max-presences-per-topic"])
     await until(() => received === 1, "the broadcast")
   })
 
-test("the tabs of one member neither fill a room without bounds nor cost another member's seat", async t => {
+test("the tabs of one member neither fill a room without bounds nor cost another member's seat", async () => {
   const a = await gateway("--max-presences-per-topic", "2")
-  t.after(() => a.stop())
   const statuses = []
   for (const key of ["ada", "bob", "cy", "ada", "ada", "ada", "bob", "bob"]) {
     const tab = await raw(a)
@@ -118,9 +111,8 @@ test("the tabs of one member neither fill a room without bounds nor cost another
   assert.deepEqual(statuses, ["ok", "ok", "error", "ok", "ok", "error", "ok", "error"])
 })
 
-test("the renewal of a token reaches no other client of a gateway without tokens", async t => {
+test("the renewal of a token reaches no other client of a gateway without tokens", async () => {
   const a = await gateway(), socket = connect(a)
-  t.after(() => { socket.disconnect(); return a.stop() })
   const bob = await member(a, "room", "bob"), { channel } = join(socket, "room")
   assert.deepEqual(await push(channel, "access_token", { access_token: "secret" }), { ok: {} })
   await push(channel, "hello", {})

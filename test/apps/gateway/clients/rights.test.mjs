@@ -1,18 +1,16 @@
 // Access control: tokens, origins, and plain HTTP beyond loopback.
-import test from "node:test"
+import { after } from "node:test"
 import assert from "node:assert/strict"
 import { sign as signBytes, generateKeyPairSync } from "node:crypto"
 import { mkdtempSync, writeFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { LongPoll, Program, WebSocket, connect, gateway, join, keys, metric, push, raw, refusal, token, until, within } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const secret = "a secret of thirty-two bytes, or more"
 const folder = mkdtempSync(path(tmpdir(), "rollcall-"))
-test.after(() => rmSync(folder, { recursive: true }))
+after(() => rmSync(folder, { recursive: true }))
 const file = (name, text) => {
   writeFileSync(path(folder, name), text)
   return path(folder, name)
@@ -21,11 +19,10 @@ const soon = () => Math.floor(Date.now() / 1000) + 3600
 const topics = { "room:*": ["read", "track", "broadcast"], "news": ["read"] }
 const good = () => token({ sub: "ada", exp: soon(), topics }, { secret })
 
-test("the algorithm Ed25519, and half an emoji in a claim, are accepted", async t => {
+test("the algorithm Ed25519, and half an emoji in a claim, are accepted", async () => {
   const { publicKey, privateKey } = generateKeyPairSync("ed25519"), file = path(folder, "ed25519")
   writeFileSync(file, JSON.stringify({ keys: [{ ...publicKey.export({ format: "jwk" }), alg: "Ed25519" }] }))
   const a = await gateway("--jwt-key-file", file)
-  t.after(() => a.stop())
   for (const alg of ["Ed25519", "EdDSA"]) {
     const text = [{ alg }, { name: "Ada \ud83d", topics: { "*": ["read"] } }].map(x => Buffer.from(JSON.stringify(x)).toString("base64url")).join(".")
     const authorization = `Bearer ${text}.${signBytes(null, Buffer.from(text), privateKey).toString("base64url")}`
@@ -33,12 +30,10 @@ test("the algorithm Ed25519, and half an emoji in a claim, are accepted", async 
   }
 })
 
-test("a valid token allows what its claims name, and nothing else", async t => {
+test("a valid token allows what its claims name, and nothing else", async () => {
   const a = await gateway("--jwt-secret-file", file("secret", secret + "\n"))
-  t.after(() => a.stop())
   for (const transport of [undefined, LongPoll]) {
     const socket = connect(a, { authToken: good(), ...(transport ? { transport } : {}) })
-    t.after(() => socket.disconnect())
     const x = join(socket, "room:1")
     assert.equal((await x.reply).ok.key, "ada")
     assert.equal((await push(x.channel, "broadcast", {})).ok !== undefined, true)
@@ -57,15 +52,12 @@ test("a valid token allows what its claims name, and nothing else", async t => {
   }
   // The token may also be a parameter of the URL.
   const socket = connect(a, { params: { token: good() } })
-  t.after(() => socket.disconnect())
   assert.ok((await join(socket, "room:1").reply).ok)
 })
 
-test("phoenix.js: a refused channel that is not left closes the next one of its topic", async t => {
+test("phoenix.js: a refused channel that is not left closes the next one of its topic", async () => {
   const a = await gateway("--jwt-secret-file", file("secret", secret))
-  t.after(() => a.stop())
   const socket = connect(a, { authToken: good() })
-  t.after(() => socket.disconnect())
   const refused = join(socket, "news")
   assert.equal((await refused.reply).error.reason, "unauthorized")
   const second = socket.channel("news", { track: false })
@@ -80,9 +72,8 @@ test("phoenix.js: a refused channel that is not left closes the next one of its 
   assert.equal((await push(news.channel, "broadcast", {})).error.reason, "unauthorized")
 })
 
-test("a token that is wrong, expired or missing is refused, and nothing is tracked", async t => {
+test("a token that is wrong, expired or missing is refused, and nothing is tracked", async () => {
   const a = await gateway("--jwt-secret-file", file("secret", secret))
-  t.after(() => a.stop())
   const none = Buffer.from('{"alg":"none"}').toString("base64url") + "." + Buffer.from(JSON.stringify({ sub: "ada", topics })).toString("base64url") + "."
   const bad = {
     missing: "",
@@ -102,9 +93,8 @@ test("a token that is wrong, expired or missing is refused, and nothing is track
   assert.deepEqual((await a.ask("topics")).topics, {})
 })
 
-test("who is refused learns why, and the log says it once", async t => {
+test("who is refused learns why, and the log says it once", async () => {
   const a = await gateway("--jwt-secret-file", file("secret", secret))
-  t.after(() => a.stop())
   const page = { origin: "https://app.example" }
   const expired = token({ sub: "ada", exp: 1000, topics }, { secret })
   const cases = [
@@ -130,10 +120,9 @@ test("who is refused learns why, and the log says it once", async t => {
   }
 })
 
-test("a token without rights learns nothing about the cluster, and names of peers need all of them", async t => {
+test("a token without rights learns nothing about the cluster, and names of peers need all of them", async () => {
   const a = await gateway("--jwt-secret-file", file("secret", secret))
   const b = await Program.start(["--name", "b", "--seed", a.ready.listen])
-  t.after(() => Promise.all([a.stop(), b.stop()]))
   const get = async claims => {
     const authorization = "Bearer " + token({ exp: soon(), ...claims }, { secret })
     const answer = await fetch(a.url + "/api/cluster", { headers: { authorization } })
@@ -145,14 +134,13 @@ test("a token without rights learns nothing about the cluster, and names of peer
   assert.deepEqual([some.status, some.name, some.peers], [200, "a", []])
 })
 
-test("tokens can be signed by RSA and EC keys, and a public key is no valid secret", async t => {
+test("tokens can be signed by RSA and EC keys, and a public key is no valid secret", async () => {
   for (const [alg, pair] of [
     ["RS256", generateKeyPairSync("rsa", { modulusLength: 2048 })],
     ["ES256", generateKeyPairSync("ec", { namedCurve: "P-256" })],
   ]) {
     const pem = pair.publicKey.export({ type: "spki", format: "pem" })
     const a = await gateway("--jwt-key-file", file("key", pem))
-    t.after(() => a.stop())
     const claims = { sub: "ada", exp: soon(), topics }
     const s = await raw(a, { path: `/socket/websocket?vsn=2.0.0&token=${token(claims, { key: pair.privateKey, alg })}` })
     s.close()
@@ -162,11 +150,10 @@ test("tokens can be signed by RSA and EC keys, and a public key is no valid secr
   }
 })
 
-test("a key file that is written again is in use without a signal", async t => {
+test("a key file that is written again is in use without a signal", async () => {
   const pairs = [1, 2].map(() => generateKeyPairSync("ec", { namedCurve: "P-256" }))
   const set = (...some) => JSON.stringify({ keys: some.map((x, i) => ({ ...x.publicKey.export({ format: "jwk" }), kid: "k" + i })) })
   const a = await gateway("--jwt-key-file", file("keys.json", set(pairs[0])))
-  t.after(() => a.stop())
   const status = async pair => {
     const authorization = "Bearer " + token({ sub: "ada", exp: soon(), topics }, { key: pair.privateKey, alg: "ES256" })
     return (await fetch(a.url + "/api/topics", { headers: { authorization } })).status
@@ -182,9 +169,8 @@ test("a key file that is written again is in use without a signal", async t => {
   await until(async () => await status(pairs[0]) === 401, "the end of the old key")
 })
 
-test("only clients that may track in its topic can renew or change a lease", async t => {
+test("only clients that may track in its topic can renew or change a lease", async () => {
   const a = await gateway("--jwt-secret-file", file("secret", secret))
-  t.after(() => a.stop())
   const ask = async (method, path, claims, body) => {
     const authorization = "Bearer " + token({ exp: soon(), ...claims }, { secret })
     const answer = await fetch(a.url + path, { method, body: body && JSON.stringify(body), headers: { authorization } })
@@ -199,9 +185,8 @@ test("only clients that may track in its topic can renew or change a lease", asy
   assert.equal((await ask("DELETE", path, reader)).status, 200)
 })
 
-test("pages of topics have those that the token may read, each once and in order", async t => {
+test("pages of topics have those that the token may read, each once and in order", async () => {
   const a = await gateway("--jwt-secret-file", file("secret", secret))
-  t.after(() => a.stop())
   const names = ["hall", "room:1", "room:10", "room:2", "shop:a", "shop:b", "zoo"]
   for (const topic of names) await a.ask("track_many", { as: "x", topic, keys: [0, names.indexOf(topic) + 1], meta: {} })
   const read = async (path, topics) => {
@@ -226,9 +211,8 @@ test("pages of topics have those that the token may read, each once and in order
   assert.deepEqual([fullest.map(x => [x.topic, x.keys, x.presences]), topics], [[["zoo", 7, 7], ["shop:b", 6, 6]], 5])
 })
 
-test("a connection is closed when its token expires", async t => {
+test("a connection is closed when its token expires", async () => {
   const a = await gateway("--jwt-secret-file", file("secret", secret))
-  t.after(() => a.stop())
   const exp = Math.floor(Date.now() / 1000) + 4
   const s = await raw(a, { path: `/socket/websocket?vsn=2.0.0&token=${token({ sub: "ada", exp, topics }, { secret })}` })
   s.say("1", "1", "room:1", "phx_join", {})
@@ -239,13 +223,11 @@ test("a connection is closed when its token expires", async t => {
   await until(async () => (await a.ask("count", { topic: "room:1" })).count === 0, "the leave")
 })
 
-test("a client shows a new token on its connection, whose rights and end follow it", async t => {
+test("a client shows a new token on its connection, whose rights and end follow it", async () => {
   const a = await gateway("--jwt-secret-file", file("secret", secret))
-  t.after(() => a.stop())
   for (const transport of [WebSocket, LongPoll]) {
     const exp = Math.floor(Date.now() / 1000) + 5
     const socket = connect(a, { transport, params: { token: token({ sub: "ada", exp, topics }, { secret }) } })
-    t.after(() => socket.disconnect())
     const x = join(socket, "room:1"), news = join(socket, "news", { track: false })
     const { ref } = (await x.reply).ok
     await news.reply
@@ -270,9 +252,8 @@ test("a client shows a new token on its connection, whose rights and end follow 
   assert.equal(await metric(a, "rollcall_gateway_closed_expired_total"), 0)
 })
 
-test("pages of other origins may not connect", async t => {
+test("pages of other origins may not connect", async () => {
   const a = await gateway("--origin", "https://example.org")
-  t.after(() => a.stop())
   for (const origin of ["https://example.org", `http://${a.http}`, undefined])
     (await raw(a, origin ? { origin } : {})).close()
   for (const origin of ["https://evil.example", "null", `https://${a.http}`, "https://example.org.evil.example"]) {
@@ -291,11 +272,9 @@ test("plain HTTP beyond loopback needs --insecure-http; a certificate needs its 
 })
 
 // The time left was computed in nanoseconds, and overflowed.
-test("a token that expires after thousands of years is accepted", async t => {
+test("a token that expires after thousands of years is accepted", async () => {
   const a = await gateway("--jwt-secret-file", file("secret", secret + "\n"))
-  t.after(() => a.stop())
   const socket = connect(a, { authToken: token({ sub: "ada", exp: 253402300799, topics }, { secret }) })
-  t.after(() => socket.disconnect())
   assert.ok((await join(socket, "room:1").reply).ok)
   assert.ok((await join(socket, "room:2").reply).ok)
   assert.equal(await metric(a, "rollcall_gateway_closed_expired_total"), 0)

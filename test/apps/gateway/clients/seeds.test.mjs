@@ -1,15 +1,13 @@
 // Gateways are one cluster and give no wrong list, however they were started.
 // sim/mesh/installations.hpp explores the same cases under many seeds.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { chmodSync, writeFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Program, freePort, raw, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
-import { documentedProxy, exitAfterTests, installed, way } from "./network.mjs"
-
-exitAfterTests()
+import { documentedProxy, installed, way } from "./network.mjs"
+import test from "./runner.mjs"
 
 const address = async () => `127.0.0.1:${await freePort()}`
 const ready = x => until(async () => (await fetch(x.url + "/ready")).ok, "/ready")

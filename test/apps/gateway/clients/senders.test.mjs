@@ -1,5 +1,5 @@
 // Rules, guests, the senders of events, claims in metas, private channels, and `rollcall token`.
-import { describe, test } from "node:test"
+import { describe } from "node:test"
 import assert from "node:assert/strict"
 import { execFile } from "node:child_process"
 import { dirname } from "node:path"
@@ -7,14 +7,11 @@ import { promisify } from "node:util"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { LongPoll, Program, WebSocket, connect, gateway, join, metas, named, patience, push, raw, refusal, token, until, within } from "./harness.mjs"
 import { file, manualBlocks } from "./identity.mjs"
-import { exitAfterTests } from "./network.mjs"
+import test from "./runner.mjs"
 
-exitAfterTests()
-
-test("without --event-sender, nobody but the backend can name a sender", async t => {
+test("without --event-sender, nobody but the backend can name a sender", async () => {
   const secret = "0123456789abcdef".repeat(2), topic = "realtime:room", forged = '"phx_sender":{"backend":true}'
   const a = await gateway("--jwt-secret-file", file(secret))
-  t.after(() => a.stop())
   const tokenOf = (sub, ...more) => token({ sub, topics: { "*": ["read", "broadcast", ...more] } }, { secret })
   const [ada, eve] = await Promise.all(["ada", "eve"].map(x => raw(a, { path: "/socket/websocket?vsn=2.0.0&token=" + tokenOf(x) })))
   for (const x of [ada, eve]) {
@@ -39,19 +36,12 @@ const secret = "a secret of thirty-two bytes, or more", tokens = ["--jwt-secret-
 const signed = claims => token(claims, { secret })
 const backend = signed({ topics: { "*": ["read", "track", "broadcast", "backend"] } })
 
-async function started(t, ...args) {
-  const a = await gateway(...args)
-  t.after(() => a.stop())
-  return a
-}
-async function twoGateways(t, ...args) {
-  const a = await started(t, ...args), b = await Program.start(["--name", "b", "--seed", a.ready.listen, ...args])
-  t.after(() => b.stop())
+async function twoGateways(...args) {
+  const a = await gateway(...args), b = await Program.start(["--name", "b", "--seed", a.ready.listen, ...args])
   return [a, b]
 }
-function client(t, where, claims, options = {}) {
+function client(where, claims, options = {}) {
   const socket = connect(where, { authToken: claims && signed(claims), ...options })
-  t.after(() => socket.disconnect())
   return socket
 }
 async function joined(socket, topic, params) {
@@ -77,25 +67,25 @@ const subscribe = channel => within(new Promise(resolve => channel.subscribe((st
 })), "the subscription")
 
 describe("a gateway with rules", { concurrency: 3 }, () => {
-  test("the manual's rules give what it says to users, roles and guests", async t => {
-    const a = await started(t, ...tokens, "--config", file(manualBlocks("Rules")[0]))
-    const ada = client(t, a, { sub: 7, org_id: "acme" }), star = client(t, a, { sub: "*", org_id: "*" })
+  test("the manual's rules give what it says to users, roles and guests", async () => {
+    const a = await gateway(...tokens, "--config", file(manualBlocks("Rules")[0]))
+    const ada = client(a, { sub: 7, org_id: "acme" }), star = client(a, { sub: "*", org_id: "*" })
     assert.equal((await joined(ada, "room:1")).key, "7")
     for (const topic of ["user:7", "org:acme:news", "lobby"]) await joined(ada, topic, { track: false })
     await joined(star, "user:*", { track: false })
     for (const socket of [ada, star])
       for (const topic of ["user:8", "org:other:news", "staff"])
         assert.match((await refusal(socket, topic, { track: false })).message, /read permission.*topics claim/)
-    await joined(client(t, a, { sub: "bob", roles: ["editor", "admin"] }), "staff")
+    await joined(client(a, { sub: "bob", roles: ["editor", "admin"] }), "staff")
 
     for (const transport of [WebSocket, LongPoll]) {
-      const guest = client(t, a, undefined, { transport })
+      const guest = client(a, undefined, { transport })
       assert.match((await refusal(guest, "lobby", { key: "ada" })).message, /a guest cannot choose its key/)
       assert.match((await joined(guest, "lobby")).key, /^guest:[0-9a-f]{16}$/)
       assert.match((await refusal(guest, "room:1")).message, /"room:1": send a token.*{track:false}/)
     }
     for (const none of [null, undefined])
-      assert.match((await joined(client(t, a, undefined, { authToken: () => none }), "lobby")).key, /^guest:/)
+      assert.match((await joined(client(a, undefined, { authToken: () => none }), "lobby")).key, /^guest:/)
     assert.deepEqual(Object.keys((await http(a, "GET", "topics")).topics), ["lobby"])
     assert.equal((await http(a, "POST", "topics/lobby/presences", undefined, { key: "ada", ttl: "10s" })).status, 401)
     assert.equal((await http(a, "GET", "topics/lobby", signed({ sub: "ada", exp: 1 }))).status, 401) // not a guest
@@ -103,8 +93,8 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
     assert.equal((await http(a, "DELETE", "connections/bob", signed({ role: "service_role" }))).status, 202)
   })
 
-  test("each HTTP route names the permission that is missing, and its topic", async t => {
-    const a = await started(t, ...tokens, "--allow", "read on lobby for guests"), ada = signed({ sub: "ada" })
+  test("each HTTP route names the permission that is missing, and its topic", async () => {
+    const a = await gateway(...tokens, "--allow", "read on lobby for guests"), ada = signed({ sub: "ada" })
     const { lease } = await http(a, "POST", "topics/leased/presences", backend, { key: "ada", ttl: "10min" })
     const messages = [{ topic: "batch", event: "e", payload: {} }]
     for (const [permission, topic, method, path, body] of [
@@ -128,8 +118,8 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
     assert.match((await http(a, "GET", "topics/" + "x".repeat(1000), ada)).message, /topic "x{100}"\.\.\.: /)
   })
 
-  test("another gateway renews a lease whose topic ends with a star from a claim", async t => {
-    const [a, b] = await twoGateways(t, ...tokens, "--allow", "track on team:{team}")
+  test("another gateway renews a lease whose topic ends with a star from a claim", async () => {
+    const [a, b] = await twoGateways(...tokens, "--allow", "track on team:{team}")
     const own = signed({ sub: "ada", team: "a*" })
     const made = await http(a, "POST", "topics/team:a*/presences", own, { ttl: "10min" })
     const renewed = await until(async () => {
@@ -141,7 +131,7 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
     assert.equal((await http(b, "PUT", "leases/" + other.lease, own)).status, 403) // the star is not a wildcard
   })
 
-  test("bad rules and claims are refused at the start, and a variable may hold rules", async t => {
+  test("bad rules and claims are refused at the start, and a variable may hold rules", async () => {
     await assert.rejects(gateway(...tokens, "--config", file("allow = read, write on room:*\n")), /"write" is not a permission/)
     await assert.rejects(gateway("--allow", "read on *"), /--allow needs tokens/)
     await assert.rejects(gateway(...tokens, "--meta-claim", "name="), /--meta-claim "name=": write one CLAIM/)
@@ -150,16 +140,16 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
     await assert.rejects(gateway("--jwt-key-file", "https://127.0.0.1/keys"), /for a URL, use --jwt-key-url/)
     await assert.rejects(run(process.env.ROLLCALL, ["token", ...tokens, "--claim", "sub="]), /not an empty string/)
     process.env.ROLLCALL_ALLOW = '"read on a, b for guests" "read on c for guests"'
-    const starting = started(t, ...tokens)
+    const starting = gateway(...tokens)
     delete process.env.ROLLCALL_ALLOW
     const a = await starting
     for (const [topic, status] of [["b", 200], ["c", 200], ["d", 403]]) assert.equal((await http(a, "GET", `topics/${topic}`)).status, status)
   })
 
-  test("events name their sender on all gateways, and only the backend sends reserved ones", async t => {
-    const [a, b] = await twoGateways(t, ...tokens, "--allow", "read, track, broadcast on room for guests", "--event-sender", "--backend-event", "admin:*")
-    const ada = await joined(client(t, a, { sub: "ada" }), "room"), guest = await joined(client(t, a), "room")
-    const bob = await joined(client(t, b, { sub: "bob" }), "room"), heard = []
+  test("events name their sender on all gateways, and only the backend sends reserved ones", async () => {
+    const [a, b] = await twoGateways(...tokens, "--allow", "read, track, broadcast on room for guests", "--event-sender", "--backend-event", "admin:*")
+    const ada = await joined(client(a, { sub: "ada" }), "room"), guest = await joined(client(a), "room")
+    const bob = await joined(client(b, { sub: "bob" }), "room"), heard = []
     for (const event of ["said", "admin:news"]) bob.channel.on(event, payload => heard.push(payload))
     let linked = false
     bob.channel.on("hello", () => { linked = true })
@@ -183,10 +173,10 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
     ])
   })
 
-  test("claims are in the metas of joins, updates and leases, and a client cannot set them", async t => {
-    const [a, b] = await twoGateways(t, ...tokens, "--allow", "read, track on room", "--config", file(manualBlocks("Claims in the meta")[0]))
+  test("claims are in the metas of joins, updates and leases, and a client cannot set them", async () => {
+    const [a, b] = await twoGateways(...tokens, "--allow", "read, track on room", "--config", file(manualBlocks("Claims in the meta")[0]))
     const claims = { sub: "ada", name: "Ada", user_metadata: { avatar_url: "a.png" } }, forged = { name: "Bob", role: "admin", avatar: 1 }
-    const ada = await joined(client(t, a, claims), "room", { meta: { ...forged, n: 1 } })
+    const ada = await joined(client(a, claims), "room", { meta: { ...forged, n: 1 } })
     const shown = async (key, n) => {
       const { name, role, avatar } = await until(() => metas(ada.presence, key).find(x => x.n === n), `the meta ${n}`)
       return { name, role, avatar }
@@ -204,7 +194,7 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
   })
 
   test("realtime-js: senders, reserved names, and a guest who signs in and out", async t => {
-    const a = await started(t, ...tokens, "--allow", "read, track, broadcast on realtime:lobby for guests", "--event-sender", "--backend-event", "news")
+    const a = await gateway(...tokens, "--allow", "read, track, broadcast on realtime:lobby for guests", "--event-sender", "--backend-event", "news")
     let jwt = "sb_publishable_key"
     const page = realtime(t, a, { accessToken: async () => jwt }), heard = []
     const channel = page.channel("lobby", { config: { broadcast: { self: true, ack: true } } }).on("broadcast", { event: "*" }, x => heard.push(x))
@@ -232,7 +222,7 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
   })
 
   test("realtime-js: private is honoured or refused, and persist and replay are refused", async t => {
-    const open = await started(t), a = await started(t, ...tokens, "--allow", "read, broadcast on realtime:*", "--allow", "read on realtime:lobby for guests")
+    const open = await gateway(), a = await gateway(...tokens, "--allow", "read, broadcast on realtime:*", "--allow", "read on realtime:lobby for guests")
     const ada = signed({ sub: "ada" }), page = realtime(t, a, { accessToken: async () => ada })
     await page.setAuth() // otherwise its first join may be sent before it has the token
     const secretly = (x, name, broadcast = {}) => x.channel(name, { config: { private: true, broadcast } })
@@ -255,14 +245,14 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
     assert.deepEqual(notices.map(x => [x.status, x.extension]), [["error", "persist"]])
   })
 
-  test("rollcall token signs what the gateway accepts", async t => {
+  test("rollcall token signs what the gateway accepts", async () => {
     const [make, sign] = manualBlocks("Two gateways with tokens", "web/first-steps.md").join("").match(/(?<=^\$ )(openssl|TOKEN=).*/gm)
     const saved = file("")
     const { stdout } = await run("sh", ["-ec", `${make}\n${sign}\necho $TOKEN`.replaceAll(/(?<=[ >])secret\b/g, saved)], {
       env: { PATH: `${dirname(process.env.ROLLCALL)}:${process.env.PATH}` },
     })
-    const a = await started(t, "--jwt-secret-file", saved)
-    assert.equal((await joined(client(t, a, undefined, { authToken: stdout.trim() }), "room:1")).key, "eve")
+    const a = await gateway("--jwt-secret-file", saved)
+    assert.equal((await joined(client(a, undefined, { authToken: stdout.trim() }), "room:1")).key, "eve")
 
     const command = (args, env = {}) => run(process.env.ROLLCALL, ["token", ...args], { env: { ...process.env, ...env } })
     const made = await command(["--sub", "7", "--ttl", "0s", "--jwt-audience", "app", "--claim", "name=Ada L.", "--claim", 'roles=["a"]'],

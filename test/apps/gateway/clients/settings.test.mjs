@@ -1,5 +1,4 @@
 // Mistakes in the settings for access, the advice of denials, and `rollcall token --explain`.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { createPublicKey } from "node:crypto"
@@ -7,9 +6,7 @@ import { writeFileSync } from "node:fs"
 import { application } from "./application.mjs"
 import { Program, gateway, patience, token, until } from "./harness.mjs"
 import { Provider, SigningKey, certificate, file, manualBlocks } from "./identity.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const secret = "a secret of thirty-two bytes, or more", tokens = ["--jwt-secret-file", file(secret)]
 const signed = claims => token(claims, { secret })
@@ -165,9 +162,8 @@ test("token --explain prints what the manual shows, or why a token is rejected",
   assert.match(explain(signed(claims), []).stderr, /verify no tokens/)
 })
 
-test("a rule that lets every user disconnect others is warned of, and no denial advises one", async t => {
+test("a rule that lets every user disconnect others is warned of, and no denial advises one", async () => {
   const a = await gateway(...tokens, "--allow", "disconnect on room:*")
-  t.after(() => a.stop())
   const denied = async claims => (await http(a, signed(claims), "DELETE", "connections/bob")).message
   assert.doesNotMatch(await denied({ topics: { "*": ["backend"] } }), /--allow/)
   const [, advised] = (await denied({ sub: "job" })).match(/--allow "(.*)"/)
@@ -192,17 +188,15 @@ test("a user has a share of leases, and the backend ends them through any gatewa
   assert.equal(await lease(ada, "first"), 201)
 })
 
-test("guests do not use up the rate of a backend that has their address", async t => {
+test("guests do not use up the rate of a backend that has their address", async () => {
   const a = await gateway(...tokens, "--allow", "read on lobby for guests", "--join-rate", "1")
-  t.after(() => a.stop())
   const post = async jwt => (await http(a, jwt, "POST", "topics/lobby/events", { event: "e" })).status
   await until(async () => await post("") === 429, "the limit of the guests")
   assert.equal(await post(signed({ topics: { "*": ["broadcast", "backend"] } })), 202)
 })
 
-test("a secret that is put back right after a SIGHUP is read again", async t => {
+test("a secret that is put back right after a SIGHUP is read again", async () => {
   const path = file(secret), a = await gateway("--jwt-secret-file", path)
-  t.after(() => a.stop())
   const accepted = async () => (await http(a, signed({}), "GET", "topics")).status === 200
   writeFileSync(path, "another " + secret)
   a.child.kill("SIGHUP")

@@ -1,10 +1,7 @@
 // Clients on slow connections: they reach the newest state, and hear everything.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { gateway, raw, until, connect, join, member, metric, push } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 // Reads at most `bytes` at a time, and pauses in between.
 function slowly(client, bytes, pause) {
@@ -19,9 +16,8 @@ function slowly(client, bytes, pause) {
   })
 }
 
-test("a phone in a room with avatars gets the state once, then every change and message", { timeout: 5 * 60_000 }, async t => {
+test("a phone in a room with avatars gets the state once, then every change and message", { timeout: 5 * 60_000 }, async () => {
   const a = await gateway("--max-waiting-bytes", "262144", "--update-rate", "10000")
-  t.after(() => a.stop())
   // Far more than the buffers of the kernel hold.
   const people = 400
   const avatar = "x".repeat(60_000)
@@ -35,7 +31,6 @@ test("a phone in a room with avatars gets the state once, then every change and 
   await until(() => named("phx_reply").length > 0, "the join")
 
   const socket = connect(a)
-  t.after(() => socket.disconnect())
   const { channel, reply } = join(socket, "room", { key: "ada", meta: { n: 0 } })
   assert.ok((await reply).ok)
   const messages = 90
@@ -52,9 +47,8 @@ test("a phone in a room with avatars gets the state once, then every change and 
   assert.equal(Object.keys(named("presence_state")[0][4]).length >= people, true)
 })
 
-test("a room that hovers around the limit of listed members sends its state once", async t => {
+test("a room that hovers around the limit of listed members sends its state once", async () => {
   const a = await gateway("--max-listed", "20")
-  t.after(() => a.stop())
   for (let i = 0; i < 20; i++) await a.ask("track", { as: `p${i}`, topic: "room", key: `p${i}` })
   const client = await raw(a)
   client.send(JSON.stringify(["1", "1", "room", "phx_join", { track: false }]))
@@ -73,9 +67,8 @@ test("a room that hovers around the limit of listed members sends its state once
   await until(() => named("presence_state").length === 2, "the state of a smaller room")
 })
 
-test("presences and heartbeats overtake the events that wait for a slow client", async t => {
+test("presences and heartbeats overtake the events that wait for a slow client", async () => {
   const a = await gateway("--max-waiting-bytes", "33554432", "--send-timeout", "10min")
-  t.after(() => a.stop())
   const phone = await member(a, "room", "phone"), events = 400 // far more than the kernel holds
   phone._socket.pause()
   for (let n = 0; n < events; n++)

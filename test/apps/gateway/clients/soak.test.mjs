@@ -1,12 +1,10 @@
 // Three gateways behind nginx, with real clients and random signals. After each round, every page's
 // list must become the truth. SOAK_ROUNDS makes it longer, and SOAK_SEED changes the choices.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { LongPoll, Presence, Program, WebSocket, connect, freePort, until } from "./harness.mjs"
-import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
-
-exitAfterTests()
+import { documentedProxy, installed } from "./network.mjs"
+import test from "./runner.mjs"
 
 if (!installed("nginx")) {
   console.log("SKIPPED: no nginx: script/bootstrap --extended installs it")

@@ -1,13 +1,10 @@
 // A gateway that has just started is right or unavailable, on every route.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { chmodSync, readFileSync } from "node:fs"
 import { Program, connect, freePort, gateway, join, member, metric, named, raw, token, until, within } from "./harness.mjs"
 import { Provider, SigningKey, certificate, file } from "./identity.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const table = readFileSync(process.env.ROLLCALL_DOCS + "/../apps/gateway/api/routes.cpp", "utf8").match(/route_table\[\] = \{([^]*?)\n\};/)[1]
 const routes = [...table.matchAll(/\{"([A-Z]+)",\s+"([^"]+)"/g)].map(([, method, path]) => ({ method, path }))
@@ -36,9 +33,7 @@ test("no route responds before the presences of the peers have arrived", async t
   await n.ask("track", { as: "ada", topic: "room", key: "ada" })
   await n.suspend()
   const a = await gateway(...trust, "--no-tokens", "--seed", n.ready.listen, "--alone-after", "10min")
-  t.after(() => a.stop())
   const socket = connect(a), tab = join(socket, "room", { track: false })
-  t.after(() => socket.disconnect())
   const state = new Promise(resolve => tab.channel.on("presence_state", resolve))
   await checkAllRoutes(a, /seed|link/)
   await until(() => tab.channel.state === "errored", "a client without a list is sent away")
@@ -53,7 +48,6 @@ test("no route accepts the provider's tokens before its keys have arrived", asyn
   const provider = await Provider.start(t, certificate()), key = new SigningKey("one")
   provider.respond = response => response.writeHead(503).end()
   const a = await gateway(...provider.options)
-  t.after(() => a.stop())
   await checkAllRoutes(a, /key/, key.token({ sub: "ada" }))
 })
 
@@ -61,7 +55,6 @@ test("a local secret works while the provider is down, and when it publishes no 
   const provider = await Provider.start(t, certificate()), serveKeys = provider.respond, secret = "0123456789abcdef".repeat(2)
   provider.respond = response => response.writeHead(503).end()
   const a = await gateway(...trust, ...provider.options, "--jwt-secret-file", file(secret), "--allow", "read, track on *")
-  t.after(() => a.stop())
   const local = token({ sub: "ada", aud: "app" }, { secret }), foreign = new SigningKey("one").token({ sub: "bob" })
   const status = async jwt => (await fetch(`${a.url}/api/topics/room?token=${jwt}`, { headers: proxied })).status
   for (const ofProvider of [503, 401]) {
@@ -86,18 +79,16 @@ test("with --wait-for-dns, no route responds until a seed is resolved or a peer 
   t.after(() => a.kill())
   await until(async () => /resolved/.test(await (await fetch(a.url + "/ready")).text()), "the reason")
   await checkAllRoutes(a, /resolved/)
-  const n = await Program.start(["--name", "n", "--seed", a.ready.listen], { command: "node" })
-  t.after(() => n.stop())
+  await Program.start(["--name", "n", "--seed", a.ready.listen], { command: "node" })
   await until(async () => (await fetch(a.url + "/api/topics")).ok, "a list")
 })
 
-test("a restarted seed lists everybody, and does not wait for a tab that was closed", async t => {
+test("a restarted seed lists everybody, and does not wait for a tab that was closed", async () => {
   const seed = `127.0.0.1:${await freePort()}`
   const start = () => gateway("--listen", seed, "--seed", seed, "--drain-on-terminate", "10min", "--alone-after", "10min")
   const ready = x => until(async () => (await fetch(x.url + "/ready")).ok, "/ready")
   let a = await start()
   const b = await Program.start(["--name", "b", "--seed", seed])
-  t.after(() => Promise.all([a.stop(), b.stop()]))
   await Promise.all([a, b].map(ready))
   await Promise.all([member(a, "room", "closed"), member(b, "room", "staying")])
   await a.kill("SIGTERM")
@@ -106,10 +97,9 @@ test("a restarted seed lists everybody, and does not wait for a tab that was clo
   assert.deepEqual(Object.keys(named(tab, "presence_state")[0]), ["closed", "new", "staying"])
 })
 
-test("a gateway that shares no tracker with its peer says so to the proxy", async t => {
+test("a gateway that shares no tracker with its peer says so to the proxy", async () => {
   const n = await Program.start(["--name", "n", "--tracker", "jobs"], { command: "node" })
   const a = await gateway(...trust, "--no-tokens", "--seed", n.ready.listen, "--alone-after", "10min")
-  t.after(() => Promise.all([a.stop(), n.stop()]))
   await until(async () => /shares no tracker/.test(await (await fetch(a.url + "/api/topics", { headers: proxied })).text()), "the cause")
   await assert.rejects(raw(a, { headers: proxied }), { status: 503 })
 })
@@ -124,9 +114,8 @@ test("a request that waits for the start gets its response at SIGTERM", async t 
   assert.equal((await response).status, 503)
 })
 
-test("writes that wait for the start count against the rate when they arrive", async t => {
+test("writes that wait for the start count against the rate when they arrive", async () => {
   const a = await gateway("--seed", `127.0.0.1:${await freePort()}`, "--alone-after", "10min", "--join-rate", "2")
-  t.after(() => a.stop())
   const responses = []
   let scrapes = 0
   while (responses.length < 4) {
@@ -134,23 +123,20 @@ test("writes that wait for the start count against the rate when they arrive", a
     await until(async () => await metric(a, "rollcall_gateway_requests_total") >= ++scrapes + responses.length, "the request has arrived")
     await new Promise(resolve => setTimeout(resolve, 500))
   }
-  const n = await Program.start(["--name", "n", "--listen", a.args[a.args.indexOf("--seed") + 1], "--seed", a.ready.listen], { command: "node" })
-  t.after(() => n.stop())
+  await Program.start(["--name", "n", "--listen", a.args[a.args.indexOf("--seed") + 1], "--seed", a.ready.listen], { command: "node" })
   for (const { status } of await Promise.all(responses)) assert.notEqual(status, 429)
 })
 
-test("a gateway that is its own only seed keeps its sessions", t => Promise.all(["127.0.0.1", "localhost"].map(async host => {
+test("a gateway that is its own only seed keeps its sessions", () => Promise.all(["127.0.0.1", "localhost"].map(async host => {
   const port = await freePort()
   const a = await gateway("--listen", `127.0.0.1:${port}`, "--seed", `${host}:${port}`, "--alone-after", "10s")
-  t.after(() => a.stop())
   const tab = await raw(a)
   tab.say("1", "1", "room", "phx_join", { key: "ada" })
   assert.equal(await Promise.race([tab.hear("presence_state").then(() => "list"), tab.closed]), "list", host)
 })))
 
-test("the only running gateway keeps its sessions", t => Promise.all(["127.0.0.1", "localhost"].map(async host => {
+test("the only running gateway keeps its sessions", () => Promise.all(["127.0.0.1", "localhost"].map(async host => {
   const a = await gateway("--seed", `${host}:${await freePort()}`, "--alone-after", "10s")
-  t.after(() => a.stop())
   const tab = await raw(a)
   tab.say("1", "1", "room", "phx_join", { key: "ada" })
   assert.equal(await Promise.race([tab.hear("presence_state").then(() => "list"), tab.closed]), "list", host)

@@ -1,5 +1,5 @@
 // HTTPS and WSS by the gateway itself.
-import test from "node:test"
+import { after } from "node:test"
 import assert from "node:assert/strict"
 import https from "node:https"
 import tls from "node:tls"
@@ -10,12 +10,10 @@ import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { Program, WebSocket, connect, gateway, join, keys, raw, until, within } from "./harness.mjs"
 import { certificate } from "./identity.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const folder = mkdtempSync(path(tmpdir(), "rollcall-"))
-test.after(() => rmSync(folder, { recursive: true }))
+after(() => rmSync(folder, { recursive: true }))
 const { ca: cert, keyFile: key } = certificate()
 const ca = readFileSync(cert)
 
@@ -31,9 +29,8 @@ const get = (a, where) => within(new Promise((resolve, reject) => {
   }).on("error", reject)
 }), where)
 
-test("the page, the HTTP interface and channels work over TLS", async t => {
+test("the page, the HTTP interface and channels work over TLS", async () => {
   const a = await gateway("--http-cert", cert, "--http-key", key)
-  t.after(() => a.stop())
   const health = await get(a, "/health")
   assert.deepEqual([health.status, JSON.parse(health.text).status], [200, "ok"])
   const page = await get(a, "/")
@@ -41,7 +38,6 @@ test("the page, the HTTP interface and channels work over TLS", async t => {
   assert.match(page.headers["content-security-policy"], /default-src 'none'/)
 
   const sockets = ["ada", "bob"].map(() => connect(a, { base: "wss://", transport: Trusting }))
-  t.after(() => sockets.forEach(s => s.disconnect()))
   const all = sockets.map((s, i) => join(s, "room", { key: ["ada", "bob"][i] }))
   for (const x of all) assert.ok((await x.reply).ok)
   for (const x of all) await until(() => keys(x.presence).join() === "ada,bob", "each sees both")
@@ -55,9 +51,8 @@ test("the page, the HTTP interface and channels work over TLS", async t => {
   await until(() => keys(all[1].presence).join() === "bob", "the leave")
 })
 
-test("connections without TLS are closed, and others are still served", async t => {
+test("connections without TLS are closed, and others are still served", async () => {
   const a = await gateway("--http-cert", cert, "--http-key", key, "--handshake-timeout", "500ms")
-  t.after(() => a.stop())
   await assert.rejects(fetch(`http://${a.http}/health`))
   await assert.rejects(raw(a))
   const [host, port] = a.http.split(":")
@@ -81,7 +76,6 @@ test("an invalid certificate or key is refused at the start", async () => {
 
 test("a client that stops reading gets every record whole when it reads on", async t => {
   const a = await gateway("--http-cert", cert, "--http-key", key, "--max-waiting-bytes", "100000000")
-  t.after(() => a.stop())
   const socket = new Trusting(`wss://${a.http}/socket/websocket?vsn=2.0.0`)
   t.after(() => socket.terminate())
   const frames = []
@@ -99,7 +93,6 @@ test("a client that stops reading gets every record whole when it reads on", asy
 
 test("the gateway sends close_notify before it closes a connection", async t => {
   const a = await gateway("--http-cert", cert, "--http-key", key)
-  t.after(() => a.stop())
   // Node.js does not report the alert.
   async function request(version, status, line, ...headers) {
     const child = spawn("openssl", ["s_client", "-connect", a.http, version, "-quiet", "-state"]), exit = once(child, "close")

@@ -1,6 +1,5 @@
 // Takes the manual's recipes through the ordinary events of a cluster. Three services (test/system/recipes/node.cpp) and two
 // gateways share one room. After each event, every recipe must show what the users have done.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
@@ -10,10 +9,9 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { Socket } from "phoenix"
 import { Presence, Program, WebSocket, freePort, join, until, within } from "./harness.mjs"
 import { manualBlocks, manualFile } from "./identity.mjs"
-import { exitAfterTests, way } from "./network.mjs"
+import { way } from "./network.mjs"
 import { languages, lastSeenReader } from "./readers.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 const bin = dirname(process.env.ROLLCALL)
 const printed = (heading, page) => manualBlocks(heading, `web/${page}.md`)[0]

@@ -1,5 +1,4 @@
 // examples/web_chat.cpp: a gateway in a program of its own, which answers and keeps the history.
-import test from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { readFileSync } from "node:fs"
@@ -7,9 +6,7 @@ import { createServer } from "node:net"
 import { createInterface } from "node:readline"
 import { once } from "node:events"
 import { connect, join, metas, push, refusal, until, within } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
-
-exitAfterTests()
+import test from "./runner.mjs"
 
 test("a chat whose application stores and answers", async t => {
   const program = spawn(process.env.ROLLCALL, ["127.0.0.1:0"], { stdio: ["pipe", "pipe", "inherit"] })
@@ -20,7 +17,6 @@ test("a chat whose application stores and answers", async t => {
   const [line] = await within(Promise.race([first_line, early]), "the address")
   const where = line.replace("http://", "")
   const ada = connect(where), bob = connect(where)
-  t.after(() => { ada.disconnect(); bob.disconnect() })
   const x = join(ada, "chat:tea", { key: "ada" })
   const first = (await x.reply).ok
   assert.equal(first.key, "ada")
@@ -45,7 +41,6 @@ test("a chat whose application stores and answers", async t => {
   // The page of the example's first comment shows each line once, also after a rejoin.
   const source = readFileSync(process.env.ROLLCALL_DOCS + "/../examples/web_chat.cpp", "utf8")
   const script = source.split("\n//\n")[1].replace(/^\/\//gm, ""), socket = connect(where), shown = []
-  t.after(() => socket.disconnect())
   const say = new Function("socket", "show", script + "\nreturn say")(socket, lines => shown.push(lines.length))
   await until(() => shown.length === 1, "the history")
   socket.conn.close(3000)
