@@ -286,7 +286,7 @@ if(ROLLCALL_WITH_CAF)
 endif()
 
 # Faults in clusters of real processes, about two minutes in all. The runs end after a
-# fixed time, so a busy machine runs fewer cycles. docs/internals/testing.md describes longer runs.
+# fixed time, so a busy machine runs fewer cycles. `rollcall_faults --help` describes longer runs.
 # A failure prints the command that replays it. Each run loads the machine, so one runs at a time.
 function(rollcall_fault_run name)
   add_test(NAME ${name} COMMAND rollcall_faults ${ARGN})

@@ -6,7 +6,6 @@
 #include <string>
 
 #if CATCH_VERSION_MAJOR >= 3
-using Catch::Approx;
 using Catch::Matchers::ContainsSubstring;
 #else
 // NOLINTNEXTLINE(readability-identifier-naming): Catch2 has chosen the name

@@ -25,7 +25,6 @@ po::options_description described() {
   d.add_options()
     ("cycles", text("N"), "number of cycles of faults and healing (default 20)")
     ("duration", text("TIME"), "instead: run cycles for that time")
-    ("soak", text("TIME"), "the same; half of the nodes are never killed, and their memory is watched")
     ("stalls", text("N"), "instead: only this number of SIGSTOPs of 0.8 * down period, at most 6.4s each; no node may be called down")
     ("detection", "instead: check that nodes with default options hide a killed peer after 3 s and a hung one within 8 s")
     ("record", text("FILE"), "instead: stage an incident of minutes in each cycle (default: one of each kind), and record metrics and the truth for packaging/prometheus/judge")
@@ -34,7 +33,6 @@ po::options_description described() {
     ("seed", text("N"), "of the schedule (default 1)")
     ("from-cycle", text("N"), "first cycle of the schedule (default 0)")
     ("faults", text("LIST"), "all, or names separated by commas (default all)")
-    ("spare", text("N"), "number of nodes, from the first, that are never killed (default 0)")
     ("network", text("KIND"), "loopback: a proxy between the nodes; namespaces: a network namespace for each node, needs root (default loopback)")
     ("tls", "links under TLS, with a CA made for the run")
     ("rate", text("N"), "operations a second over all nodes (default 100)")
@@ -45,7 +43,6 @@ po::options_description described() {
     ("program", text("FILE"), "rollcall (default: beside this program)")
     ("next-program", text("FILE"), "a later version of it")
     ("next-nodes", text("N"), "number of nodes, from the last, that run it (default 0)")
-    ("plot", text("FILE"), "write the memory of the nodes over time as SVG")
     ("keep", text("DIR"), "keep the logs of the nodes there")
     ("verbose", "print each cycle")
     ("help", "this text");
@@ -129,9 +126,6 @@ arguments arguments_in(const po::variables_map& given) {
   in.number("stalls", a.stalls, std::uint64_t{1}, std::uint64_t{1'000'000});
   in.number("nodes", a.nodes, 3, 8);
   in.time("duration", a.duration);
-  in.time("soak", a.soak);
-  if (a.soak.count() > 0) a.spared = a.nodes / 2;
-  in.number("spare", a.spared, 0, 8);
   in.number("next-nodes", a.next_nodes, 0, a.nodes);
   int rate = 100;
   in.number("rate", rate, 1, 2000);
@@ -154,14 +148,11 @@ arguments arguments_in(const po::variables_map& given) {
   in.text("next-program", a.next_program);
   if (a.next_nodes > 0 && a.next_program.empty())
     throw bad_argument("--next-nodes needs --next-program");
-  in.text("plot", a.plot);
   in.text("keep", a.keep);
-  for (auto name : {"nodes", "faults", "spare", "network", "rate", "broadcast-period",
+  for (auto name : {"nodes", "faults", "network", "rate", "broadcast-period",
                     "down-period", "permdown-period", "program", "next-program", "next-nodes"})
     if (given.contains(name))
       a.replay += " --" + std::string{name} + " " + given[name].as<std::string>();
-  if (a.soak.count() > 0 && !given.contains("spare"))
-    a.replay += " --spare " + std::to_string(a.spared);
   if (a.tls) a.replay += " --tls";
   return a;
 }

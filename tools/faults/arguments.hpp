@@ -15,13 +15,11 @@ struct arguments {
   std::uint64_t from_cycle = 0;
   std::uint64_t cycles = 20;
   milliseconds duration{0}; ///< if not 0: run cycles for this time
-  milliseconds soak{0};     ///< the same; watches the memory of nodes that are never killed
   std::uint64_t stalls = 0; ///< if not 0: only this number of stalls of 0.8 * down period
   bool detection = false;   ///< only check how soon a dead node is hidden
   std::string record;       ///< if set: only record incidents into this file
   int speed = 4;            ///< of the time in a recording
   int nodes = 8;
-  int spared = 0;
   int next_nodes = 0;
   double rate = 100;
   bool with_namespaces = false;
@@ -30,7 +28,7 @@ struct arguments {
   std::vector<fault_kind> kinds; ///< requested
   faults::periods periods;
   milliseconds patience{60'000};
-  std::string program, next_program, plot, keep;
+  std::string program, next_program, keep;
   std::string replay; ///< the options that determine the schedule, without seed and cycles
 };
 

@@ -25,20 +25,18 @@ constexpr milliseconds look_on{400};
 
 volatile std::sig_atomic_t last_cycle = 0;
 
-double minutes(clock::duration x) { return std::chrono::duration<double>(x).count() / 60; }
+double seconds(clock::duration x) { return std::chrono::duration<double>(x).count(); }
 
 } // namespace
 
 void end_after_this_cycle() noexcept { last_cycle = 1; }
 
 campaign::campaign(const arguments& a, cluster& c, std::vector<fault_kind> kinds)
-    : args_(a), cluster_(c), start_(clock::now()), next_sample_(start_) {
+    : args_(a), cluster_(c), start_(clock::now()) {
   schedule_.seed = a.seed;
   schedule_.nodes = a.nodes;
-  schedule_.spared = a.spared;
   schedule_.kinds = std::move(kinds);
   schedule_.periods = a.periods;
-  for (int n = 0; n < a.spared; ++n) sum_.memory.push_back({node_name(n), {}});
 }
 
 void campaign::wait(milliseconds time, const std::function<bool()>& until) {
@@ -47,23 +45,12 @@ void campaign::wait(milliseconds time, const std::function<bool()>& until) {
   while (!holds && clock::now() < end && cluster_.failure().empty()) {
     const auto left = std::chrono::ceil<milliseconds>(end - clock::now());
     cluster_.run(std::min(left, milliseconds{1000}), [&] { return holds = until && until(); });
-    sample_memory();
   }
-}
-
-void campaign::sample_memory() {
-  if (clock::now() < next_sample_) return;
-  next_sample_ = clock::now() + 5s;
-  for (std::size_t n = 0; n < sum_.memory.size(); ++n)
-    if (const auto kb = resident_kb(cluster_.at(static_cast<int>(n)).pid()); kb > 0)
-      sum_.memory[n].points.push_back(
-          {minutes(clock::now() - start_), static_cast<double>(kb) / 1024});
 }
 
 bool campaign::over(std::uint64_t done) const {
   if (last_cycle != 0) return true;
-  const auto time = std::max(args_.duration, args_.soak);
-  if (time.count() > 0) return clock::now() - start_ >= time;
+  if (args_.duration.count() > 0) return clock::now() - start_ >= args_.duration;
   return done >= args_.cycles;
 }
 
@@ -184,7 +171,7 @@ bool campaign::go_around(std::uint64_t number, const fault& cut, const std::stri
   if (hit > 0) ++sum_.kinds[cut.kind];
   cluster_.keep_shown(cut.nodes);
   bool passed = settle(number, story, moment::beside_a_cut);
-  for (int n = args_.spared; n < args_.nodes && cut.kind == fault_kind::kill_between; ++n) {
+  for (int n = 0; n < args_.nodes && cut.kind == fault_kind::kill_between; ++n) {
     if (std::find(cut.nodes.begin(), cut.nodes.end(), n) != cut.nodes.end()) continue;
     std::vector<fault> kill; // A copy of the fault would get a false -Warray-bounds from g++ 14.
     kill.push_back({fault_kind::kill, {n}, 0ms, cut.lasts});
@@ -247,7 +234,7 @@ tally campaign::run() {
   if (cluster_.failure().empty())
     count(settle(args_.from_cycle + done, "the end, without load", moment::the_end)
           && has_no_leak(at_start));
-  sum_.seconds = 60 * minutes(clock::now() - start_);
+  sum_.seconds = seconds(clock::now() - start_);
   return std::move(sum_);
 }
 
@@ -285,7 +272,7 @@ tally campaign::run_stalls() {
       sum_.findings["called down"] += cluster_.counts().downs - downs;
     }
   }
-  sum_.seconds = 60 * minutes(clock::now() - start_);
+  sum_.seconds = seconds(clock::now() - start_);
   return std::move(sum_);
 }
 

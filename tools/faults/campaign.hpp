@@ -3,7 +3,6 @@
 
 #include "tools/faults/arguments.hpp"
 #include "tools/faults/cluster.hpp"
-#include "tools/faults/figures.hpp"
 
 #include <map>
 #include <string>
@@ -22,8 +21,7 @@ struct tally {
   std::string slowest;    ///< the slowest cycle, and what it waited for
   std::uint64_t stale = 0;
   double seconds = 0;
-  std::string first_failed;   ///< the command that replays it
-  std::vector<series> memory; ///< MB over minutes, of the nodes that are never killed
+  std::string first_failed; ///< the command that replays it
 };
 
 /// Makes the current cycle the last one. Async-signal-safe.
@@ -57,7 +55,6 @@ private:
   std::vector<std::size_t> fewest_descriptors(milliseconds, const std::vector<std::size_t>& enough);
   bool has_no_leak(const std::vector<std::size_t>& at_start);
   void count(bool passed) { ++(passed ? sum_.passed : sum_.failed); }
-  void sample_memory();
   bool over(std::uint64_t done) const;
   void wait(milliseconds, const std::function<bool()>& until = nullptr);
 
@@ -66,7 +63,6 @@ private:
   schedule_settings schedule_;
   tally sum_;
   std::chrono::steady_clock::time_point start_;
-  std::chrono::steady_clock::time_point next_sample_;
 };
 
 } // namespace rollcall::faults

@@ -1,7 +1,6 @@
-// Percentiles, lines through points, and a plot of them. Pure.
+// Percentiles. Pure.
 #pragma once
 
-#include <string>
 #include <vector>
 
 namespace rollcall::faults {
@@ -11,20 +10,5 @@ struct percentiles {
 };
 /// Returns percentiles by nearest rank; zeros without values.
 percentiles percentiles_of(std::vector<double>);
-
-struct point {
-  double x = 0, y = 0;
-};
-struct series {
-  std::string name;
-  std::vector<point> points;
-};
-
-/// Returns the slope by least squares of the points with x >= from; 0 for fewer than two points.
-double slope_of(const std::vector<point>&, double from);
-
-/// Returns a small SVG plot of lines. The axes span the points; y begins at 0.
-std::string plot(const std::string& title, const std::string& x_label, const std::string& y_label,
-                 const std::vector<series>&);
 
 } // namespace rollcall::faults

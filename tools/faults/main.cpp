@@ -3,6 +3,7 @@
 #include "tools/faults/campaign.hpp"
 #include "tools/faults/certificates.hpp"
 #include "tools/faults/detection.hpp"
+#include "tools/faults/figures.hpp"
 #include "tools/faults/recording.hpp"
 
 #include <fmt/format.h>
@@ -10,7 +11,6 @@
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <unistd.h>
 
 namespace {
@@ -47,35 +47,6 @@ struct scratch {
     if (!keep) fs::remove_all(path, error);
   }
 };
-
-/// Memory is flat if its trend grows by less than a tenth, or by less than 4 MB, over the whole
-/// time. The first third, the warm-up, is ignored.
-bool report_memory(const arguments& a, const tally& sum) {
-  bool flat = true;
-  double end = 0;
-  for (const auto& s : sum.memory)
-    if (!s.points.empty()) end = std::max(end, s.points.back().x);
-  for (const auto& s : sum.memory) {
-    if (s.points.size() < 12) continue;
-    const auto from = end / 3;
-    const auto slope = slope_of(s.points, from);
-    const auto growth = slope * (end - from);
-    fmt::print("memory of {}: {:.1f} MB at the end, slope {:+.2f} MB an hour from minute {:.0f} to "
-               "{:.0f}\n",
-               s.name, s.points.back().y, slope * 60, from, end);
-    if (a.soak.count() > 0 && growth > std::max(4.0, s.points.back().y / 10)) {
-      fmt::print("memory of {} is not flat\n", s.name);
-      flat = false;
-    }
-  }
-  if (!a.plot.empty()) {
-    std::ofstream(a.plot) << plot(
-        fmt::format("resident memory of {} nodes under load and faults, seed {}", sum.memory.size(),
-                    a.seed),
-        "minutes", "MB", sum.memory);
-  }
-  return flat;
-}
 
 void report(const arguments& a, const tally& sum, const cluster& c) {
   const auto& n = c.counts();
@@ -172,7 +143,6 @@ int fault_run(const arguments& a) {
     sum.seconds = 1;
   }
   report(a, sum, c);
-  if (!report_memory(a, sum)) ++sum.failed;
   if (c.counts().wrong_refs > 0 || sum.findings.contains("called down")) ++sum.failed;
   if (!c.stop()) {
     fmt::print("a node did not end in order within 10 s\n");

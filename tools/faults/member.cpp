@@ -74,18 +74,6 @@ int member::exit_code() {
   return code;
 }
 
-long resident_kb(pid_t process) {
-  std::ifstream status("/proc/" + std::to_string(process) + "/status");
-  std::string word;
-  while (status >> word)
-    if (word == "VmRSS:") {
-      long kb = 0;
-      status >> kb;
-      return kb;
-    }
-  return 0;
-}
-
 std::size_t open_files(pid_t process) {
   std::error_code error;
   std::size_t n = 0;

@@ -54,8 +54,6 @@ private:
   std::map<std::uint64_t, on_answer> pending_;
 };
 
-/// Returns the resident memory of a process in kB; 0 if unknown.
-long resident_kb(pid_t);
 /// Returns the number of open file descriptors of a process.
 std::size_t open_files(pid_t);
 /// The same without event descriptors, of which a node creates one for its first relayed link.

@@ -16,34 +16,14 @@ constexpr milliseconds start_within{400};
 /// A younger link that stalls counts as a failing path, whose connection is closed at once.
 constexpr milliseconds link_matures{15'000};
 
-bool kills(fault_kind k) {
-  switch (k) {
-  case fault_kind::kill:
-  case fault_kind::log_full:
-  case fault_kind::log_unread:
-  case fault_kind::seeds_by_name:
-  case fault_kind::dead_names:
-  case fault_kind::clock_restart:
-  case fault_kind::drain:
-  case fault_kind::deploy:
-    return true;
-  default:
-    return false;
-  }
-}
-
 /// Returns a random time from a to b percent of x.
 milliseconds part(random_stream& random, milliseconds x, std::uint64_t a, std::uint64_t b) {
   return x * static_cast<std::int64_t>(a + random.up_to(b - a)) / 100;
 }
 
-/// Returns a node that no fault of the cycle hits yet, or -1.
-int pick(random_stream& random, std::vector<int>& free, int least) {
-  std::vector<std::size_t> fit;
-  for (std::size_t i = 0; i < free.size(); ++i)
-    if (free[i] >= least) fit.push_back(i);
-  if (fit.empty()) return -1;
-  const auto at = fit[random.up_to(fit.size() - 1)];
+/// Removes a random node from `free`, and returns it. Requires that there is one.
+int pick(random_stream& random, std::vector<int>& free) {
+  const auto at = random.up_to(free.size() - 1);
   const int node = free[at];
   free.erase(free.begin() + static_cast<std::ptrdiff_t>(at));
   return node;
@@ -241,9 +221,8 @@ std::vector<fault> plan(const schedule_settings& s, std::uint64_t cycle) {
     f.lasts = length_of(random, f.kind, s.periods);
     f.amount = amount_of(random, f.kind, s.periods);
     const auto targets = targets_of(random, f.kind, s.nodes);
-    for (std::uint64_t n = 0; n < targets; ++n)
-      if (const int node = pick(random, free, kills(f.kind) ? s.spared : 0); node >= 0)
-        f.nodes.push_back(node);
+    for (std::uint64_t n = 0; n < targets && !free.empty(); ++n)
+      f.nodes.push_back(pick(random, free));
     if (f.nodes.empty()) continue;
     std::sort(f.nodes.begin(), f.nodes.end());
     out.push_back(std::move(f));

@@ -87,7 +87,6 @@ struct fault {
 struct schedule_settings {
   std::uint64_t seed = 1;
   int nodes = 8;
-  int spared = 0;                ///< number of nodes, from the first, that are never killed
   std::vector<fault_kind> kinds; ///< that are possible
   faults::periods periods;
 };

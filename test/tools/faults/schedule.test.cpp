@@ -9,11 +9,10 @@ using namespace rollcall::faults;
 
 namespace {
 
-schedule_settings settings(int nodes, int spared = 0) {
+schedule_settings settings(int nodes) {
   schedule_settings s;
   s.seed = 7;
   s.nodes = nodes;
-  s.spared = spared;
   for (const auto& k : all_kinds()) s.kinds.push_back(k.kind);
   return s;
 }
@@ -36,7 +35,7 @@ TEST_CASE("schedule: the same seed gives the same faults, another seed others") 
 
 TEST_CASE("schedule: every cycle hits a node, none twice, and every kind has its turn") {
   for (int nodes = 3; nodes <= 8; ++nodes) {
-    const auto s = settings(nodes, nodes / 2);
+    const auto s = settings(nodes);
     std::map<fault_kind, int> counts;
     for (std::uint64_t c = 0; c < s.kinds.size(); ++c) {
       std::set<int> hit;
@@ -50,10 +49,6 @@ TEST_CASE("schedule: every cycle hits a node, none twice, and every kind has its
         for (const int n : f.nodes) {
           CHECK(hit.insert(n).second);
           CHECK(n < nodes);
-          if (f.kind == fault_kind::kill || f.kind == fault_kind::log_full
-              || f.kind == fault_kind::clock_restart || f.kind == fault_kind::drain
-              || f.kind == fault_kind::deploy)
-            CHECK(n >= nodes / 2);
         }
         if (f.kind == fault_kind::cut) CHECK(2 * f.nodes.size() <= static_cast<std::size_t>(nodes));
         if (leaves_a_way(f.kind)) {
