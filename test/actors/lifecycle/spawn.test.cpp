@@ -267,8 +267,7 @@ TEST_CASE("a tracker or node that a message stops exits after its running callba
 }
 
 TEST_CASE("a stray error or an unknown message ends no tracker, shard or node") {
-  notes logged;
-  rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
+  notice_kinds logged;
   notes infos;
   test_system system;
   auto& sys = system.get();
@@ -292,7 +291,6 @@ TEST_CASE("a stray error or an unknown message ends no tracker, shard or node") 
   CHECK(ask<rollcall::count_reply>(sys, shard, rollcall::count_msg{"room"}));
   CHECK(infos.count("error") == 1);
   CHECK(eventually([&] { return logged.count("message_lost") == 2; }));
-  rollcall::send_notices_to(nullptr);
 }
 
 TEST_CASE("a tracker whose start hangs refuses operations beyond a limit, and keeps the others") {

@@ -192,7 +192,7 @@ TEST_CASE("an overloaded shard recovers although all callers retry at once") {
 }
 
 TEST_CASE("an overloaded tracker logs it and rejects requests, but drops no other message") {
-  notes logged;
+  notice_kinds logged;
   std::atomic<bool> is_slow{true};
   std::atomic<bool> rejected{false};
   test_system system;
@@ -201,7 +201,6 @@ TEST_CASE("an overloaded tracker logs it and rejects requests, but drops no othe
                                     }}));
   const auto ada = system.idle();
   REQUIRE(lobby.track(ada, "room", "ada"));
-  rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
   std::size_t sent = 0;
   CHECK(eventually([&] {
     rollcall::compat::anon_send(lobby.as_actor(),
@@ -215,5 +214,4 @@ TEST_CASE("an overloaded tracker logs it and rejects requests, but drops no othe
   is_slow = false;
   CHECK(eventually([&] { return lobby.count("hall") == sent; }));
   CHECK(lobby.track(ada, "room", "again"));
-  rollcall::send_notices_to(nullptr);
 }

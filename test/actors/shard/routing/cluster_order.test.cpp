@@ -96,14 +96,13 @@ TEST_CASE("a dispatch does not overtake an acknowledged track in any shard") {
 
 TEST_CASE("a dispatch waits for a busy shard of the receiver, but not forever") {
   notes log;
-  notes notices;
+  notice_kinds notices;
   std::promise<void> go;
   unflushed_node a{"a"};
   unflushed_node b{"b", &a, blocks_on_info(go)};
   b.serve(log);
   const auto topic = b.topic_in_other_shard();
   rollcall::compat::anon_send(b.lobby.shard_for(topic), rollcall::info_msg{});
-  rollcall::send_notices_to([&](const rollcall::notice& notice) { notices.add(notice.what); });
   CHECK(a.lobby.track(a.system.idle(), topic, "me"));
   CHECK(a.lobby.dispatch("service", caf::make_message(topic)));
   SECTION("the shard continues") {
@@ -117,7 +116,6 @@ TEST_CASE("a dispatch waits for a busy shard of the receiver, but not forever") 
     CHECK(eventually([&] { return notices.count("message_early") == 1; }));
     go.set_value();
   }
-  rollcall::send_notices_to(nullptr);
 }
 
 TEST_CASE("a dispatch from handle_diff does not overtake the join of that diff") {
@@ -140,7 +138,7 @@ TEST_CASE("a dispatch from handle_diff does not overtake the join of that diff")
 
 TEST_CASE("a link takes dispatches of all sizes up to its backlog, and counts each one beyond") {
   notes sizes;
-  notes notices;
+  notice_kinds notices;
   unflushed_node a{"a"};
   unflushed_node b{"b", &a};
   const auto sink = b.system.get().spawn([&sizes]() -> caf::behavior {
@@ -159,7 +157,6 @@ TEST_CASE("a link takes dispatches of all sizes up to its backlog, and counts ea
     resume.wait();
   });
   blocked.get_future().wait();
-  rollcall::send_notices_to([&](const rollcall::notice& notice) { notices.add(notice.what); });
   std::vector<std::future<rollcall::expected<rollcall::dispatch_reply>>> replies;
   std::vector<std::string> expected;
   for (int i = 0; i < 18; ++i)
@@ -176,7 +173,6 @@ TEST_CASE("a link takes dispatches of all sizes up to its backlog, and counts ea
   CHECK(
       eventually([&] { return sizes.get().size() == sent && notices.count("message_lost") == 1; }));
   CHECK(sizes.get() == expected);
-  rollcall::send_notices_to(nullptr);
 }
 
 TEST_CASE("the endpoint gets the next free thread, however many shards wait for one") {

@@ -97,8 +97,7 @@ TEST_CASE("a shard refuses dispatch and resolve while too much waits for its end
 }
 
 TEST_CASE("a slow shard drops, counts and logs dispatched messages beyond its limit") {
-  notes logged;
-  rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
+  notice_kinds logged;
   std::atomic<std::size_t> received{0};
   test_system system;
   std::promise<void> go;
@@ -123,7 +122,6 @@ TEST_CASE("a slow shard drops, counts and logs dispatched messages beyond its li
   rollcall::compat::anon_send(shard, small);
   CHECK(eventually([&] { return received == 2; }));
   CHECK(lobby.stats()->dispatches_dropped == 2);
-  rollcall::send_notices_to(nullptr);
 }
 
 TEST_CASE("announcements of new input do not pile up in front of a shard's calls") {
@@ -148,12 +146,11 @@ TEST_CASE("announcements of new input do not pile up in front of a shard's calls
 }
 
 TEST_CASE("dispatches wait for a shard's restart, and are logged as lost if it has stopped") {
-  notes logged;
+  notice_kinds logged;
   std::atomic<std::size_t> received{0};
   test_system system;
   std::promise<void> go;
   const auto lobby = system.started({}, blocks_on_info(go));
-  rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
   REQUIRE(lobby.track(spawn_text_counter(system, received), "room", "ada"));
   const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
   const auto text = arrival(
@@ -170,18 +167,15 @@ TEST_CASE("dispatches wait for a shard's restart, and are logged as lost if it h
   REQUIRE(lobby.stop());
   rollcall::compat::anon_send(shard, text);
   CHECK(eventually([&] { return logged.count("message_lost") == 1; }));
-  rollcall::send_notices_to(nullptr);
 }
 
 TEST_CASE("a rejected dispatch is counted and logged if its sender waits for no reply") {
-  notes logged;
+  notice_kinds logged;
   test_system system;
   const auto lobby = system.started();
-  rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
   const auto large = caf::make_message(std::string(2 << 20, 'x'));
   CHECK(code(lobby.dispatch("room", large)) == errc::too_large);
   rollcall::compat::anon_send(lobby.as_actor(), rollcall::dispatch_msg{"room", large});
   CHECK(lobby.stats()->dispatches_unsent == 1);
   CHECK(eventually([&] { return logged.count("message_lost") == 1; }));
-  rollcall::send_notices_to(nullptr);
 }
