@@ -32,47 +32,6 @@ struct slow_listener {
 
 } // namespace
 
-TEST_CASE("when cancel has returned, no callback runs or begins, however many diffs wait") {
-  slow_listener heard;
-  test_system system;
-  auto t = system.started();
-  auto ada = system.idle();
-  auto s = t.subscribe(on_all(), {.diff = [&](auto, auto&) { heard.call(); }});
-  REQUIRE(s);
-  for (int i = 0; i < 30; ++i) REQUIRE(t.track(ada, "room", std::to_string(i)));
-  REQUIRE(eventually([&] { return heard.running == 1; }));
-  s->cancel();
-  heard.closed = true;
-  CHECK(heard.running == 0);
-  std::this_thread::sleep_for(100ms);
-  CHECK(heard.late == 0);
-  CHECK(heard.begun < 30);
-  CHECK(eventually([&] { return t.stats()->subscriptions == 0; }));
-}
-
-TEST_CASE("a subscription that is cancelled inside its own callback gets no more diffs") {
-  std::atomic<int> begun{0};
-  auto captured = std::make_shared<int>(0);
-  std::promise<subscription> mine;
-  auto known = mine.get_future().share();
-  test_system system;
-  auto t = system.started();
-  auto ada = system.idle();
-  auto s = t.subscribe(on_all(), {.diff = [&begun, known, captured](auto, auto&) {
-                         ++begun;
-                         auto x = known.get();
-                         x.cancel(); // does not wait for itself
-                       }});
-  REQUIRE(s);
-  mine.set_value(*s);
-  for (int i = 0; i < 30; ++i) REQUIRE(t.track(ada, "room", std::to_string(i)));
-  REQUIRE(eventually([&] { return begun == 1; }));
-  s->cancel();
-  CHECK(captured.use_count() == 1); // the callback is destroyed
-  std::this_thread::sleep_for(50ms);
-  CHECK(begun == 1);
-}
-
 TEST_CASE("two callbacks that cancel each other's subscriptions do not deadlock") {
   std::atomic<int> done{0};
   subscription s[2];

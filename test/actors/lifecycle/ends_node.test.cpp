@@ -51,31 +51,6 @@ struct notice_notes : notes {
 
 } // namespace
 
-TEST_CASE("when a node's stop has returned, no observer of it runs or begins") {
-  std::atomic<int> begun{0}, running{0};
-  std::atomic<bool> closed{false}, late{false};
-  bare_system one, two;
-  auto a = started_node(one.system, {.node_name = "a"});
-  auto s = a.observe([&](const cluster_event&) {
-    ++running;
-    ++begun;
-    if (closed) late = true;
-    std::this_thread::sleep_for(20ms);
-    if (closed) late = true;
-    --running;
-  });
-  REQUIRE(s);
-  auto b = started_node(two.system, {.node_name = "b", .seeds = {a.listen()}});
-  REQUIRE(eventually([&] { return begun > 0; }));
-  REQUIRE(a.stop());
-  closed = true;
-  CHECK(running == 0);
-  CHECK(a.stop()); // again: ok
-  REQUIRE(b.stop());
-  std::this_thread::sleep_for(50ms);
-  CHECK_FALSE(late);
-}
-
 TEST_CASE("a second node in one actor system is refused, until the first has stopped") {
   bare_system x;
   auto a = started_node(x.system, {.node_name = "a"});

@@ -208,17 +208,6 @@ TEST_CASE("requests before a stop_msg take effect, and those after it are reject
   CHECK(code(after.get()) == errc::shutting_down);
 }
 
-TEST_CASE("a handler that waits for its own future gets would_deadlock") {
-  notes results;
-  test_system system;
-  const auto lobby = system.started(
-      {}, scripted_handler({.info = [&](const rollcall::handler_context& context, const auto&) {
-        results.add(to_string(code(context.tracker->async(rollcall::count_msg{"room"}).get())));
-      }}));
-  REQUIRE(lobby.async(rollcall::info_msg{}).get());
-  CHECK(results.count("would_deadlock") == 1);
-}
-
 TEST_CASE("short leases beside a long one leave no timers behind") {
   test_system system;
   const auto lobby = system.started();

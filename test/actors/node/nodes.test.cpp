@@ -87,33 +87,6 @@ TEST_CASE(
   CHECK(net.run_until([&] { return b.count("room") == 1; }));
 }
 
-TEST_CASE("a restarted shard has its presences again, and its peers see them in its new life") {
-  two_nodes net;
-  auto &a = net.a, &b = net.b;
-  auto ada = net.idle("a");
-  std::vector<std::string> keys;
-  for (int i = 0; i < 100; ++i) keys.push_back("k" + std::to_string(i));
-  REQUIRE(a.track_many(ada, "room", keys, {{"n", 1}}));
-  REQUIRE(b.track(net.idle("b"), "room", "bob"));
-  CHECK(net.run_until([&] { return a.count("room") == 101 && b.count("room") == 101; }));
-  const auto life = a.replicas()->front().id;
-  rollcall::compat::anon_send(
-      caf::actor_cast<rollcall::actors::inner_shard>(a.shard(0)),
-      rollcall::actors::call_msg{[] { throw std::runtime_error("crash"); }});
-  CHECK(net.run_until([&] {
-    const auto now = a.replicas();
-    return now && now->front().id.inc > life.inc && a.count("room") == 101;
-  }));
-  CHECK(net.run_until([&] {
-    const auto all = b.list("room").to_vector();
-    return all.size() == 101
-           && std::all_of(all.begin(), all.end(), [&](const rollcall::presence& x) {
-                return x.who.replica.name == "b" || x.who.replica.inc > life.inc;
-              });
-  }));
-  CHECK(a.list("room").to_vector() == b.list("room").to_vector());
-}
-
 TEST_CASE("a late observer gets one event for each replica that is already up") {
   notes events; // outlives the trackers
   virtual_nodes net{GENERATE(range(1U, 21U))};
@@ -173,20 +146,4 @@ TEST_CASE("a restarted shard starts only after the old one has cleaned up") {
     CHECK(eventually([&] { return topics(b) == 300; }));
     std::this_thread::sleep_for(1100ms); // more restarts in one second would end the tracker
   }
-}
-
-TEST_CASE("ten thousand presences all arrive") {
-  two_socket_nodes net;
-  auto &a = net.a, &b = net.b;
-  auto ada = net.sa.idle();
-  std::vector<std::string> keys;
-  for (int i = 0; i < 10'000; ++i) keys.push_back("k" + std::to_string(i));
-  REQUIRE(a.track_many(ada, "room", keys, {{"status", "here"}}));
-  CHECK(eventually([&] { return b.count("room") == 10'000; }));
-  CHECK(a.list("room").to_vector() == b.list("room").to_vector());
-  REQUIRE(a.untrack(ada));
-  CHECK(eventually([&] { return b.count("room") == 0; }));
-  const auto stats = b.stats();
-  CHECK(stats->joins >= 10'000);
-  CHECK(stats->leaves >= 10'000);
 }

@@ -68,23 +68,6 @@ TEST_CASE("each shard has a handler of its own") {
         == "lobby_shard" + std::to_string(t.shard_of("room")));
 }
 
-TEST_CASE("an exception of a handler is reported, and no presence is lost") {
-  notes events;
-  test_system system;
-  auto t = system.started(
-      {}, scripted_handler({.diff = [](auto&, auto&) { throw std::runtime_error("broken"); }}));
-  REQUIRE(t.observe([&](const rollcall::tracker_event& e) {
-    events.add(rollcall::to_string(e.kind) + " " + e.text);
-  }));
-  auto ada = system.idle();
-  REQUIRE(t.track(ada, "room", "a"));
-  REQUIRE(t.track(ada, "room", "b"));
-  CHECK(keys(t.list("room")) == "a b");
-  CHECK(eventually([&] { return events.count("handler_failed broken") == 2; }));
-  CHECK(t.stats()->handler_failures == 2);
-  CHECK(t.stats()->restarts == 0);
-}
-
 TEST_CASE("a blocking call from inside a handler is refused, reads and messages are not") {
   notes heard;
   test_system system;

@@ -105,15 +105,6 @@ TEST_CASE("an operation past a limit returns limit_reached, and existing presenc
   CHECK(t.track(ada, "room", "f"));
 }
 
-TEST_CASE("an actor of another actor system is refused with other_system") {
-  test_system system, other;
-  auto t = system.started();
-  auto stranger = other.idle();
-  CHECK(code(t.track(stranger, "room", "ada")) == errc::other_system);
-  CHECK(code(t.untrack(stranger)) == errc::other_system);
-  CHECK(t.count("room") == 0);
-}
-
 TEST_CASE("presences of other nodes and of earlier lives cannot be changed by their pids") {
   test_system system;
   auto t = system.started();

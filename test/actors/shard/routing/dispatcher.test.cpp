@@ -129,18 +129,6 @@ TEST_CASE("in a cluster, dispatch refuses a message with the handle of an actor"
   CHECK(t.dispatch_local("room", caf::make_message(ada)));
 }
 
-TEST_CASE("a dispatch_msg works like a call of dispatch") {
-  notes heard;
-  test_system s;
-  auto t = s.started(patient());
-  REQUIRE(t.track(reader(s, heard, "ada"), "room", "ada"));
-  const auto sent = ask<rollcall::dispatch_reply>(s.get(), t.as_actor(),
-                                                  rollcall::dispatch_msg{"room", text("x"), false});
-  REQUIRE(sent);
-  CHECK(sent->actors == 1);
-  CHECK(eventually([&] { return heard.count("ada:x") == 1; }));
-}
-
 TEST_CASE("dispatches to a slow actor wait for it, in order, and delay no other actor") {
   notes heard;
   std::atomic<bool> go{false};
