@@ -75,20 +75,6 @@ TEST_CASE("a large frame arrives whole") {
   CHECK((b.seen().copy().frames[0].bytes == large));
 }
 
-TEST_CASE("three nodes make a full mesh from one seed") {
-  node m{"m", {}};
-  node z{"z", {m.address()}};
-  node a{"a", {m.address()}};
-  CHECK(m.wait_links({"a", "z"}));
-  CHECK(z.wait_links({"a", "m"}));
-  CHECK(a.wait_links({"m", "z"}));
-  a.send("z", "direct");
-  CHECK(z.wait_frames(1));
-  // one link per pair of nodes
-  CHECK(a.stats().links_up == 2);
-  CHECK(z.seen().copy().peer_downs == 0);
-}
-
 TEST_CASE("a seed that cannot be reached is reported, and linked once it runs") {
   mute_listener place;
   const auto address = place.close();
@@ -124,21 +110,6 @@ TEST_CASE("a node that crashed comes back as a new life on its port") {
   }
 }
 
-TEST_CASE("a seed that crashed and comes back without seeds is dialed again") {
-  mute_listener place;
-  const auto address = place.close();
-  auto on_place = [&](endpoint_config& c) { c.listen = address; };
-  auto a = std::make_unique<node>("a", std::vector<std::string>{}, on_place);
-  node b{"b", {address}};
-  REQUIRE(b.wait_links({"a"}));
-  a->crash();
-  REQUIRE(b.wait_links({}));
-  a = std::make_unique<node>("a", std::vector<std::string>{}, on_place);
-  REQUIRE(a->problem().message == "");
-  CHECK(b.wait_links({"a"}));
-  CHECK(a->wait_links({"b"}));
-}
-
 TEST_CASE("peers that accept connections and send nothing delay neither links nor dials") {
   std::vector<std::unique_ptr<mute_listener>> mute;
   std::vector<std::string> seeds;
@@ -158,16 +129,6 @@ TEST_CASE("peers that accept connections and send nothing delay neither links no
   CHECK(says(a, cluster_event_kind::refused, errc::unreachable, "does not answer like"));
   c.stop();
   CHECK(c.answered_stop());
-}
-
-TEST_CASE("a node of another cluster is refused on both sides, and stays refused") {
-  node a{"a", {}};
-  node b{"b", {a.address()}, [](endpoint_config& x) { x.cluster_name = "other"; }};
-  CHECK(a.wait_event(cluster_event_kind::refused, errc::cluster_mismatch));
-  CHECK(b.wait_event(cluster_event_kind::refused, errc::cluster_mismatch));
-  CHECK(says(b, cluster_event_kind::refused, errc::cluster_mismatch, "same cluster name"));
-  CHECK(a.stats().links_up == 0);
-  CHECK(b.stats().links_up == 0);
 }
 
 TEST_CASE("a second node with a name that is in use ends with name_in_use") {

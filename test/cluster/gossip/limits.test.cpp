@@ -109,21 +109,6 @@ TEST_CASE("a large slice is hidden, shown and dropped in pieces") {
   CHECK(w.machine(1).state().table().size() == 0);
 }
 
-TEST_CASE("no more than max_replicas replicas are held") {
-  tracker_options o;
-  o.limits.max_replicas = 1;
-  gossip g{{"a", {1, 1}}, o, 0ms, 100ms};
-  g.step(link_up{"b"}, 1ms);
-  g.step(link_up{"c"}, 1ms);
-  CHECK(g.step(frame_in{heartbeat_of(b)}, 2ms).events.size() == 1);
-  auto did = g.step(frame_in{heartbeat_of(c)}, 3ms);
-  REQUIRE(did.events.size() == 1);
-  CHECK(did.events[0].what == tracker_event_kind::no_room);
-  CHECK(did.frames.empty());
-  CHECK(g.replicas().size() == 2);
-  CHECK(g.holdings().lives == 1);
-}
-
 TEST_CASE("a node without a link is forgotten after permdown_period") {
   tracker_options o;
   gossip g{{"a", {1, 1}}, o, 0ms, 0ms};

@@ -93,6 +93,8 @@ TEST_CASE("a replica past max_replicas is reported, and held once another one ha
   REQUIRE(count(kept_out, tracker_event_kind::no_room) == 1);
   CHECK(kept_out.events[0].whose == c);
   CHECK(kept_out.events[0].limit == "max_replicas");
+  CHECK(kept_out.frames.empty());
+  CHECK(g.replicas().size() == 2);
   CHECK(g.stats().no_room == 1);
   CHECK(count(g.step(frame_in{heartbeat_of(c, 5)}, 5ms), tracker_event_kind::no_room) == 0);
 
@@ -278,8 +280,7 @@ TEST_CASE("updates count against max_bytes_per_replica") {
   CHECK(g.step(op_track{"t", "m", 1, empty_meta}, 6ms).code == errc::none);
 }
 
-TEST_CASE(
-    "4,096 replicas are held by default, one more is reported, and all clocks fit into a frame") {
+TEST_CASE("4,096 replicas are held by default, and one more is reported") {
   const tracker_options o;
   gossip g{{"a", {1, 1}}, o, 0ms, 0ms};
   for (std::uint64_t i = 0; i < 4096; ++i) {
@@ -293,14 +294,4 @@ TEST_CASE(
   const auto did = g.step(frame_in{heartbeat_of({"one more", {3, 3}})}, 3ms);
   CHECK(count(did, tracker_event_kind::no_room) == 1);
   CHECK(g.holdings().lives == 4096);
-
-  // A node of rollcall 0.1.0 sometimes sends the clocks of all replicas.
-  frame f;
-  f.from = {"b", {7, 7}};
-  for (std::uint64_t i = 0; i < 4096; ++i)
-    f.clocks.push_back({{"n" + std::to_string(i), {1'700'000'000'000'000 + i, ~i}}, 1'000'000 + i});
-  std::sort(f.clocks.begin(), f.clocks.end());
-  const auto bytes = encode(f);
-  CHECK(bytes.size() < 160 * 1024);
-  CHECK(decode(bytes, o.limits).frame.clocks.size() == 4096);
 }

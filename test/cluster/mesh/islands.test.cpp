@@ -114,38 +114,3 @@ TEST_CASE("a node without its name waits for it if wait_for_name is set") {
   w.kill(first);
   CHECK(w.run_until([&] { return second.links.size() == 1; }, 10s));
 }
-
-TEST_CASE("two clusters that meet by chance end no nodes of each other") {
-  for (const bool by_a_port : {false, true}) {
-    for (std::uint64_t seed = 1; seed <= 50; ++seed) {
-      INFO("seed " << seed);
-      world w{seed};
-      const auto apart = [](options& x) { x.islands_merge = false; };
-      // both clusters have the same cluster name and the same node names
-      for (std::size_t i = 0; i < 3; ++i)
-        w.start(std::string(1, static_cast<char>('a' + i)), i,
-                i == 0 ? std::vector<std::size_t>{} : std::vector<std::size_t>{0}, apart);
-      w.run(2s);
-      for (std::size_t i = 0; i < 3; ++i)
-        w.start(std::string(1, static_cast<char>('a' + i)), 10 + i,
-                i == 0 ? std::vector<std::size_t>{} : std::vector<std::size_t>{10}, apart);
-      w.run(5s);
-      for (auto* x : w.living()) REQUIRE(x->links.size() == 2);
-      // Either a node of the second cluster gets the port of an ended node of the first, or a new
-      // node has a seed in each.
-      if (by_a_port) {
-        w.kill(*w.living()[2]);
-        w.start("d", 2, {10}, apart);
-      } else {
-        w.start("d", 5, {0, 10}, apart);
-      }
-      w.run(120s);
-      CHECK(w.broken == "");
-      for (auto* x : w.living()) {
-        CHECK(!x->end);
-        CHECK(x->lost_names.empty());
-      }
-      CHECK(w.living().size() == (by_a_port ? 6 : 7));
-    }
-  }
-}

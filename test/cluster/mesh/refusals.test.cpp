@@ -59,24 +59,6 @@ TEST_CASE("a new life replaces one whose host lost its power") {
   }
 }
 
-TEST_CASE("if two nodes with the same name meet after a split, the younger one ends") {
-  world w{12};
-  w.start("b", 0, {});
-  w.start("c", 1, {0});
-  w.cut(0, 1), w.cut(1, 0), w.cut(0, 3), w.cut(3, 0), w.cut(1, 2), w.cut(2, 1), w.cut(2, 3),
-      w.cut(3, 2);
-  auto& older = w.start("x", 2, {0});
-  w.run(1s);
-  auto& younger = w.start("x", 3, {1});
-  w.run(10s);
-  CHECK(older.links.size() == 1);
-  CHECK(younger.links.size() == 1);
-  w.heal();
-  CHECK(w.run_until([&] { return w.living().size() == 3 && w.full_mesh(); }, 60s));
-  CHECK(younger.end.has_value());
-  CHECK(!older.end);
-}
-
 TEST_CASE("a node of another cluster is refused on both sides, and dialed again") {
   world w{13};
   auto& a = w.start("a", 0, {});

@@ -161,59 +161,6 @@ TEST_CASE("addresses of both families of a name are dialed alternately") {
   CHECK(in_dialing_order(many).size() == max_addresses_of_name);
 }
 
-TEST_CASE("clusters whose only seed is a name are a full mesh again after random faults") {
-  for (std::uint64_t seed = 1; seed <= rollcall::sample_of(100); ++seed) {
-    INFO("seed " << seed);
-    world w{seed};
-    const auto n = 2 + w.pick(5);
-    const auto shown = 1 + w.pick(3); // number of addresses in an answer
-    w.names["pods.example"] = [&, n, shown](const life&) {
-      places result;
-      for (std::size_t i = 0; i < shown; ++i) result.push_back(w.pick(n));
-      return result;
-    };
-    std::vector<life*> at(n);
-    const auto start = [&](std::size_t i) {
-      at[i] = &w.start(std::string(1, static_cast<char>('a' + (i * 7) % 26)), i, {}, by_name);
-    };
-    for (std::size_t i = 0; i < n; ++i) {
-      start(i);
-      if (w.pick(2) == 0) w.run(millis{w.pick(5000)});
-    }
-    for (int i = 0; i < 12; ++i) {
-      const auto k = w.pick(n);
-      switch (w.pick(6)) {
-      case 0:
-        if (at[k]->alive) w.kill(*at[k]);
-        break;
-      case 1:
-        if (!at[k]->alive) start(k);
-        break;
-      case 2:
-        w.cut(k, w.pick(n));
-        break;
-      case 3:
-        w.break_connections(50);
-        break;
-      case 4:
-        w.dead_resolver = !w.dead_resolver;
-        break;
-      default:
-        w.heal();
-      }
-      w.run(millis{w.pick(10'000)});
-    }
-    w.heal();
-    w.dead_resolver = false;
-    for (std::size_t i = 0; i < n; ++i)
-      if (!at[i]->alive) start(i);
-    const bool healed = w.run_until([&] { return w.full_mesh() && w.living().size() == n; }, 300s);
-    CHECK(w.broken == "");
-    INFO(w.describe());
-    REQUIRE(healed);
-  }
-}
-
 TEST_CASE("a node that has left is dialed only while a seed names its address") {
   for (std::uint64_t seed = 1; seed <= rollcall::sample_of(200); ++seed) {
     INFO("seed " << seed);

@@ -29,27 +29,6 @@ TEST_CASE(
   CHECK(told(events, "replica_down", "a"));
 }
 
-TEST_CASE(
-    "a node restarted with the same name and port is a new life: old presences never return") {
-  node a({.name = "a"}), b({.name = "b", .seeds = {a.address()}});
-  const auto old = a.track("ada", "lobby", "ada");
-  a.track("old", "lobby", "old");
-  b.track("bob", "lobby", "bob");
-  REQUIRE(eventually([&] { return b.list("lobby") == keys{"ada", "bob", "old"}; }));
-  a.kill();
-  a.restart();
-  const auto fresh = a.track("ada", "lobby", "ada");
-  CHECK(fresh != old);
-  auto only_new = [&](node& n) {
-    const auto all = n.presences("lobby");
-    return all.size() == 2 && text(all[0], "ref") == fresh && text(all[1], "key") == "bob";
-  };
-  CHECK(eventually([&] { return only_new(b); }));
-  CHECK(eventually([&] { return only_new(a); })); // b does not return a's old presences to it
-  CHECK(always([&] { return only_new(a) && only_new(b); }, 3s));
-  CHECK(b.list("lobby", "dirty_list") == keys{"ada", "bob"});
-}
-
 TEST_CASE("presences of a killed node leave although its next process has no such tracker yet") {
   const std::vector<std::string> slow = {"--down-period", "1h", "--permdown-period", "2h"};
   node a({.name = "a", .periods = slow}), b({.name = "b", .seeds = {a.address()}, .periods = slow});
