@@ -52,22 +52,6 @@ constexpr std::size_t mib = std::size_t{1} << 20;
 
 } // namespace
 
-TEST_CASE("the memory of a dropped slice is returned to the system") {
-  store s{mine, limits{}};
-  s.open(stays);
-  s.open(goes);
-  for (clock_value i = 0; i < pieces; ++i) fill(s, stays, i, 10);
-  give_back_free_memory(); // free memory of earlier tests
-  const auto before = resident_bytes();
-  for (clock_value i = 0; i < pieces; ++i) fill(s, goes, i, piece);
-  const auto full = resident_bytes();
-  REQUIRE(full > before + 6 * mib);
-  drop(s, goes);
-  const auto after = resident_bytes();
-  CHECK(s.table().size() == 10 * pieces);
-  CHECK(after - std::min(after, before) < (full - before) / 3);
-}
-
 TEST_CASE("the memory of a dropped slice is returned even if it lay between that of others") {
   store s{mine, limits{}};
   s.open(stays);

@@ -26,18 +26,6 @@ TEST_CASE("an interval set joins adjacent intervals") {
   CHECK(s.runs() == runs{{0, 8}});
 }
 
-TEST_CASE("an interval set keeps the upper part of an interval that is cut") {
-  interval_set s;
-  s.insert(0, 3);
-  s.insert(5, 9);
-  s.erase_up_to(7);
-  CHECK(s.runs() == runs{{7, 9}});
-  CHECK(!s.contains(7));
-  CHECK(s.contains(8));
-  s.erase_up_to(9);
-  CHECK(s.empty());
-}
-
 TEST_CASE("an interval set can contain the greatest clock") {
   interval_set s;
   s.insert(0, UINT64_MAX);

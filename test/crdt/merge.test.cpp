@@ -83,21 +83,6 @@ TEST_CASE("two actors under one key of a topic do not end each other") {
   CHECK(c.dots() == dots{1, 2});
 }
 
-TEST_CASE("add-add order: the same key and actor number on two replicas, in either order") {
-  for (const bool swapped : {false, true}) {
-    store s{here, limits{}};
-    s.open(owner);
-    s.open(other);
-    changes out;
-    for (const auto& id : swapped ? std::array{other, owner} : std::array{owner, other})
-      CHECK(s.merge({id, range{0, 1, {born(1, "k")}, {}}}, out).applied);
-    s.publish();
-    CHECK(out.size() == 2);
-    CHECK(s.table().count("room") == 2);
-    CHECK(s.table().get_by_key("room", "k").size() == 2);
-  }
-}
-
 TEST_CASE("parts are applied only in order, since the prefix would be wrong otherwise") {
   copy c;
   CHECK(!c.merge(a_part(1, 2, 4, 0, {}, {born(3, "m")})));

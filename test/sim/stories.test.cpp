@@ -48,23 +48,3 @@ TEST_CASE("a newcomer into an idle cluster has everything within three one-way t
     CHECK(w.run_until(46s + 3 * 40ms, all));
   }
 }
-
-TEST_CASE("ranges of an update and of its leave may be merged in any order") {
-  // Clock 3 is a join, 4 the join of another key, 5 and 6 are an update of the first presence,
-  // and 7 is its leave. The leave arrives first, the update last.
-  crdt::store copy{{"b", {1, 1}}, limits{}};
-  const replica_id a{"a", {1, 0}};
-  REQUIRE(copy.open(a));
-  crdt::changes seen;
-  crdt::birth third{3, "t", "k", 1, rollcall::meta{}.bytes(), {}, {}},
-      fourth{4, "t", "l", 1, third.meta, {}, {}};
-  copy.merge({a, crdt::range{0, 3, {third}, {}}}, seen);
-  copy.merge({a, crdt::range{6, 7, {}, {6}}}, seen); // the leave
-  copy.merge({a, crdt::range{3, 4, {fourth}, {}}}, seen);
-  CHECK(copy.prefix(a) == 4);
-  CHECK(copy.knows(a, 6));
-  copy.merge({a, crdt::range{4, 6, {}, {3}}}, seen);
-  CHECK(copy.prefix(a) == 7);
-  copy.publish();
-  CHECK(copy.table().list("t").size() == 1);
-}

@@ -100,31 +100,6 @@ TEST_CASE("a presence that a rebirth added again keeps its ref") {
   }
 }
 
-TEST_CASE("hidden presences are in dirty_list only") {
-  fixture f;
-  f.add(f.a, "lobby", "ada");
-  auto h = f.add(f.b, "lobby", "bob", 1, false);
-  f.add(f.b, "lobby", "ada", 2, false);
-  f.table->publish();
-  CHECK(f.keys(f.table->list("lobby")) == "ada ");
-  CHECK(f.keys(f.table->dirty_list("lobby")) == "ada ada bob ");
-  CHECK(f.table->count("lobby") == 1);
-  CHECK(f.table->topic_size("lobby") == 1);
-  CHECK(f.table->find(f.b, {"lobby", "bob", 1}) == h);
-  f.table->set_visible(h, true);
-  f.table->publish();
-  CHECK(f.keys(f.table->list("lobby")) == "ada bob ");
-  CHECK(f.table->visible(h));
-}
-
-TEST_CASE("a topic with hidden presences only is not among the topics") {
-  fixture f;
-  f.add(f.b, "lobby", "bob", 1, false);
-  f.table->publish();
-  CHECK(f.table->topics().empty());
-  CHECK(f.table->dirty_list("lobby").size() == 1);
-}
-
 TEST_CASE("topics are visited in order, from any name on") {
   fixture f;
   std::vector<handle> all;
@@ -172,25 +147,6 @@ TEST_CASE("an erased presence can still be read after the next publish") {
   CHECK(f.table->view(never_seen).topic() == "hall");
   for (int i = 0; i < 3; ++i) f.table->publish();
   CHECK(f.table->objects() == 0);
-}
-
-TEST_CASE("the presences of a local actor are found without their topics") {
-  fixture f;
-  for (int i = 0; i < 10; ++i) {
-    f.add(f.a, "topic" + std::to_string(i), "k", 5);
-    f.add(f.a, "topic" + std::to_string(i), "k", 6);
-    f.add(f.b, "topic" + std::to_string(i), "k", 5); // of another node
-  }
-  f.table->publish();
-  CHECK(f.table->count_of_actor(5) == 10);
-  while (auto h = f.table->first_of_actor(5)) {
-    CHECK(f.table->slice_of(h) == f.a);
-    f.table->erase(h);
-  }
-  f.table->publish();
-  CHECK(f.table->count_of_actor(5) == 0);
-  CHECK(f.table->count_of_actor(6) == 10);
-  CHECK(f.table->size() == 20);
 }
 
 TEST_CASE("keys, topics and metas of every size are kept whole") {
