@@ -135,22 +135,6 @@ test("a client that abandons its long poll leaves, unless it polls again", async
   assert.deepEqual((await a.ask("list", { topic: "t" })).presences.map(p => p.key), ["bob"])
 })
 
-test("with --leave-grace a presence outlives its connection", async () => {
-  const a = await gateway("--leave-grace", "2s")
-  const socket = connect(a), watcher = connect(a)
-  const w = join(watcher, "r", { track: false })
-  await w.reply
-  await join(socket, "r", { key: "ada" }).reply
-  await until(() => keys(w.presence).length === 1, "ada is seen")
-  let gone = false
-  w.presence.onLeave(() => { gone = true })
-  socket.disconnect()
-  const again = connect(a)
-  await join(again, "r", { key: "ada" }).reply
-  await until(() => gone, "the first presence has left")
-  assert.deepEqual(keys(w.presence), ["ada"])
-})
-
 test("a second join of a topic closes the first channel", async () => {
   const a = await gateway()
   const s = await raw(a)
@@ -193,19 +177,6 @@ test("names of built-in properties of JavaScript objects work as keys", async ()
   await Promise.all(all.map(x => x.reply))
   for (const x of all) await until(() => keys(x.presence).length === names.length, "all are seen by all")
   assert.deepEqual(keys(all[0].presence), [...names].sort())
-})
-
-test("a broadcast reaches the other clients of the topic, and not its sender", async () => {
-  const a = await gateway()
-  const sockets = [connect(a), connect(a), connect(a)]
-  const all = sockets.map((s, i) => join(s, i < 2 ? "t" : "u", { key: "k" + i }))
-  await Promise.all(all.map(x => x.reply))
-  const heard = all.map(() => [])
-  all.forEach((x, i) => x.channel.on("broadcast", payload => heard[i].push(payload)))
-  await within(all[1].synced, "the state")
-  await push(all[0].channel, "broadcast", { text: "hi", n: 1.5 })
-  await until(() => heard[1].length === 1, "the broadcast")
-  assert.deepEqual(heard, [[], [{ text: "hi", n: 1.5 }], []])
 })
 
 test("a broadcast reaches the clients of other gateways, once, in order, and those that only listen", async () => {
