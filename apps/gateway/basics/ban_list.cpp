@@ -54,7 +54,7 @@ ban_record ban_list::successor(std::string_view topic, std::string_view key, mil
   if (!lifts) kept_until = std::max(kept_until, version + ttl);
   // This lift may be meant for a ban of any length that has yet to arrive here. But an application
   // that lifts bans which do not exist must not use up the room for real ones.
-  if (lifts && old == nullptr && bytes_ < max_bytes_ / 2) kept_until = version + max_ttl;
+  if (lifts && kept_until <= now && lift_bytes_ < max_bytes_ / 2) kept_until = version + max_ttl;
   return {spell_name(key), spell_name(topic), version, lifts ? millis{0} : now + ttl, kept_until};
 }
 
@@ -66,14 +66,14 @@ ban_list::merge_result ban_list::merge(ban_record x, millis now) {
     if (std::tie(x.version, x.until) < std::tie(old.version, old.until)) x = old;
     x.kept_until = kept_until;
     if (x == old) return merge_result::ignored;
-    if (old.is_lift()) --lifts_;
+    if (old.is_lift()) lift_bytes_ -= old.memory();
   } else {
     if (x.kept_until <= now) return merge_result::ignored;
     if (bytes_ >= 2 * max_bytes_) return merge_result::no_room;
     at = records_.try_emplace({x.key, x.topic}, entry{x}).first;
     bytes_ += x.memory();
   }
-  if (x.is_lift()) ++lifts_;
+  if (x.is_lift()) lift_bytes_ += x.memory();
   by_revision_.emplace(revision_ + 1, &at->second.record);
   by_revision_.erase(at->second.revision);
   at->second = {std::move(x), ++revision_};
@@ -84,7 +84,7 @@ void ban_list::sweep(millis now) {
   std::erase_if(records_, [this, now](const auto& x) {
     if (now < x.second.record.kept_until) return false;
     bytes_ -= x.second.record.memory();
-    if (x.second.record.is_lift()) --lifts_;
+    if (x.second.record.is_lift()) lift_bytes_ -= x.second.record.memory();
     by_revision_.erase(x.second.revision);
     return true;
   });

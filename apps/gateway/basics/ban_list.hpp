@@ -61,11 +61,9 @@ public:
 
   bool empty() const noexcept { return records_.empty(); }
   bool is_full() const noexcept { return bytes_ >= max_bytes_; }
-  /// These count all records, and those that lift a ban.
-  std::size_t size() const noexcept { return records_.size(); }
-  std::size_t lifts() const noexcept { return lifts_; }
-  /// Returns the sum of `ban_record::memory`.
+  /// These return the sum of `ban_record::memory` for all records, and for those that lift a ban.
   std::size_t memory() const noexcept { return bytes_; }
+  std::size_t memory_of_lifts() const noexcept { return lift_bytes_; }
   bool has_record(std::string_view topic, std::string_view key) const;
   /// Returns when the bans end that keep this key out of the topic; nothing if none does.
   std::optional<millis> end_of(std::string_view topic, std::string_view key, millis now) const;
@@ -96,7 +94,7 @@ private:
 
   const ban_record* find(std::string_view topic, std::string_view key) const;
 
-  std::size_t max_bytes_, bytes_ = 0, lifts_ = 0;
+  std::size_t max_bytes_, bytes_ = 0, lift_bytes_ = 0;
   std::uint64_t revision_ = 0;
   std::map<name, entry> records_;
   std::map<std::uint64_t, const ban_record*> by_revision_;

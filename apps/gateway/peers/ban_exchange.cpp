@@ -21,7 +21,10 @@ bool ban_exchange::restore(std::istream& file) {
 void ban_exchange::submit(const std::string& topic, const std::string& key, millis ttl,
                           confirmation done) {
   const auto record = context_.bans.successor(topic, key, ttl, context_.env.wall_time());
-  const bool is_stored = take(record);
+  const bool is_stored = take(record), is_kept = context_.bans.has_record(topic, key);
+  if (is_stored && !is_kept)
+    context_.report_overload("it has no room to save the lift of a ban that it does not know, so "
+                             "that ban may still arrive: lift only bans that exist");
   struct outcome {
     confirmation done;
     std::optional<std::vector<std::string>> unconfirmed{};
@@ -32,8 +35,8 @@ void ban_exchange::submit(const std::string& topic, const std::string& key, mill
     }
   };
   const auto result = std::make_shared<outcome>(outcome{std::move(done)});
-  store_.await([result, is_stored](bool is_saved) {
-    result->is_saved = is_saved && is_stored;
+  store_.await([result, is_kept](bool is_saved) {
+    result->is_saved = is_saved && is_kept;
     result->report_if_complete();
   });
   others_.send_ban(record, [this, is_stored, result](const auto& silent) {
@@ -68,9 +71,10 @@ std::string ban_exchange::lack_of_room(const std::string& topic, const std::stri
   const std::lock_guard lock{list_mutex_};
   const auto& all = context_.bans;
   if (!all.is_full() || all.has_record(topic, key)) return {};
-  return fmt::format("the gateway has no room for more bans, and {} of its {} records are lifted "
-                     "bans, which count until they would have ended: wait until some have expired",
-                     all.lifts(), all.size());
+  return fmt::format(
+      "the gateway has no room for more bans, and {} % of the room is taken by "
+      "lifted bans, which count until they would have ended: wait until some have expired",
+      100 * all.memory_of_lifts() / all.memory());
 }
 
 void ban_exchange::on_list_changed() {

@@ -52,7 +52,10 @@ TEST_CASE("ban list: the order of merges does not matter") {
 }
 
 TEST_CASE("ban list: a lift beats a ban from a clock that is ahead, and one that arrives late") {
-  ban_list ahead{roomy}, behind{roomy}, cut_off{roomy};
+  ban_list ahead{roomy}, behind{roomy}, cut_off{1000};
+  // Neither a list that is half full nor an expired ban makes it forget the lift.
+  set_ban(cut_off, "room", "bob", 24h, 1h);
+  set_ban(cut_off, "room", GENERATE("eve", "ada"), 1h, 1h);
   const auto ban = ahead.successor("room", "ada", 24h, 2h);
   behind.merge(ban, 1h);
   set_ban(behind, "room", "ada", 0s, 1h);
@@ -74,9 +77,9 @@ TEST_CASE("ban list: a lift takes room only until its ban would have ended") {
   for (auto* one : {&x, &peer}) {
     one->sweep(1h + 59s);
     CHECK(one->merge(ban, 1h + 59s) == result::ignored);
-    CHECK(one->lifts() == 1);
+    CHECK(one->memory_of_lifts() == ban.memory());
     one->sweep(1h + 1min);
-    CHECK(one->lifts() == 0);
+    CHECK(one->memory_of_lifts() == 0);
   }
   CHECK(x.empty());
 }

@@ -378,7 +378,7 @@ test("a full list rejects new bans, but still changes and lifts those that it ha
   assert.equal((await ban(a, topic, keyOf(0), "2h")).status, 202)
   assert.equal((await a.ask("ban", { topic, key: keyOf(0), ttl: "3h" })).ok, true)
   assert.equal((await api(a, "DELETE", banPath(topic, keyOf(0)))).status, 202)
-  assert.match((await ban(a, "", "ada")).message, / 1 of its \d+ records are lifted/)
+  assert.match((await ban(a, "", "ada")).message, / 0 % of the room is taken by lifted/)
   const first = await api(a, "GET", "/bans?limit=10000"), second = await api(a, "GET", "/bans?limit=1&after=" + first.next)
   assert.ok(JSON.stringify(first).length < 1.1 * 2 ** 20)
   assert.deepEqual((await api(a, "GET", `/bans?limit=${first.bans.length - 1}`).then(x => api(a, "GET", "/bans?limit=2&after=" + x.next))).bans, [first.bans.at(-1), ...second.bans])

@@ -133,6 +133,16 @@ TEST_CASE_METHOD(gateway_with_file,
   for (auto* x : {&next_a, &next_b}) CHECK_FALSE(x->logic->is_banned({}, "ada"));
 }
 
+TEST_CASE("ban store: a lift for which the list has no room is not called saved") {
+  host a{'a', {.bans = 2}};
+  std::vector<bool> unsaved;
+  for (const auto* key : {"ada", "bob"})
+    a.logic->banning.submit({}, key, 0s, [&](const auto&, bool x) { unsaved.push_back(x); });
+  a.settle();
+  CHECK(unsaved == std::vector{false, true});
+  CHECK(a.warnings.size() == 1);
+}
+
 TEST_CASE("ban store: any name is restored, and a file of another version is not") {
   host a, next, later;
   const std::string key{"a\"\n\\\0\xFF", 6};
