@@ -110,7 +110,7 @@ void ban_store::report(const std::string& error) {
   if (std::exchange(error_, error) == error || error.empty()) return;
   context_.warn(
       "the bans cannot be saved, so a restart of all gateways would lose the newest ones: " + error
-      + ": give --state-directory a directory that the gateway can write to");
+      + ": correct that, or move the saved bans to another --state-directory");
 }
 
 void ban_store::notify(instant overdue) {

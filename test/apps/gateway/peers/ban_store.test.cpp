@@ -55,7 +55,7 @@ TEST_CASE_METHOD(gateway_with_file,
   CHECK(responses.empty());
   a.advance(1ms);
   CHECK(responses == "unsaved ");
-  CHECK(a.warnings.at(0).find("the disk has not responded") != std::string::npos);
+  CHECK(a.warnings.at(0).find("not responded within 5 s: correct that") != std::string::npos);
   CHECK_FALSE(a.logic->waits_for_peers());
   a.disk_hangs = false;
   a.hanging_operation();
