@@ -78,7 +78,7 @@ std::string ban_exchange::lack_of_room(const std::string& topic, const std::stri
 }
 
 void ban_exchange::on_list_changed() {
-  store_.on_list_changed();
+  store_.write();
   const bool has_some = !context_.bans.empty();
   if (std::exchange(has_announced_, has_some) != has_some)
     context_.env.peers().announce_bans(has_some);

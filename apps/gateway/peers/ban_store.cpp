@@ -22,21 +22,12 @@ void ban_store::on_restored(const ban_file::contents& x) {
                     "got no response");
 }
 
-void ban_store::on_list_changed() {
-  if (is_due_) return;
-  context_.env.post([this] {
-    is_due_ = false;
-    write();
-  });
-  is_due_ = true;
-}
-
 void ban_store::await(receiver done) {
   if (saved_ == context_.bans.revision()) return done(true);
   waiters_.push_back(
       {context_.bans.revision(), context_.env.now() + timing::disk_timeout, std::move(done)});
   notify(context_.env.now());
-  on_list_changed(); // An earlier write may have failed.
+  write(); // An earlier write may have failed.
 }
 
 void ban_store::abandon() {

@@ -24,8 +24,8 @@ public:
 
   /// The list has been read from a file with these contents, and has nothing else.
   void on_restored(const ban_file::contents&);
-  /// The list has changed, or has forgotten records.
-  void on_list_changed();
+  /// Brings the file up to date. Call it when the list has changed, or has forgotten records.
+  void write();
   /// Calls the receiver when the file has the present list, when a write has failed, or after
   /// `timing::disk_timeout`. That may be before this function returns.
   void await(receiver);
@@ -41,7 +41,6 @@ private:
     receiver done;
   };
 
-  void write();
   void append();
   void compact();
   bool is_bloated() const noexcept;
@@ -55,7 +54,7 @@ private:
   context& context_;
   std::uint64_t saved_ = 0;     ///< The file has the list up to this revision.
   std::size_t file_memory_ = 0; ///< see `ban_file::contents`
-  bool has_damage_ = false, is_due_ = false, is_busy_ = false;
+  bool has_damage_ = false, is_busy_ = false;
   std::string error_; ///< It is empty if the last operation has succeeded.
   std::deque<waiter> waiters_;
   timer deadline_{context_.timers};   ///< for the first waiter
