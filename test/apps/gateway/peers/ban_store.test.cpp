@@ -55,7 +55,7 @@ TEST_CASE_METHOD(gateway_with_file,
   CHECK(responses.empty());
   a.advance(1ms);
   CHECK(responses == "unsaved ");
-  CHECK(a.warnings.at(0).find("the disk has not responded") != std::string::npos);
+  CHECK(a.warnings.at(0).find("not responded within 5 s: correct that") != std::string::npos);
   CHECK_FALSE(a.logic->waits_for_peers());
   a.disk_hangs = false;
   a.hanging_operation();
@@ -131,6 +131,16 @@ TEST_CASE_METHOD(gateway_with_file,
   REQUIRE(next_b.logic->is_banned({}, "ada"));
   link(next_a, next_b);
   for (auto* x : {&next_a, &next_b}) CHECK_FALSE(x->logic->is_banned({}, "ada"));
+}
+
+TEST_CASE("ban store: a lift for which the list has no room is not called saved") {
+  host a{'a', {.bans = 2}};
+  std::vector<bool> unsaved;
+  for (const auto* key : {"ada", "bob"})
+    a.logic->banning.submit({}, key, 0s, [&](const auto&, bool x) { unsaved.push_back(x); });
+  a.settle();
+  CHECK(unsaved == std::vector{false, true});
+  CHECK(a.warnings.size() == 1);
 }
 
 TEST_CASE("ban store: any name is restored, and a file of another version is not") {
