@@ -30,6 +30,8 @@ stop_sequence::phase stop_sequence::step(const status& x, instant now) noexcept 
   if (std::exchange(frozen_time_, x.frozen_time) != x.frozen_time && !is_overdue_)
     handover_deadline_ = now + timing::handover_after_freeze;
   const bool is_busy = x.owes_responses || x.awaits_application || x.awaits_cluster;
+  is_overdue_ = now >= last_answer_ + x.max_cluster_wait;
+  const bool gives_up = is_overdue_ && (!x.hands_over_leases || now >= handover_deadline_);
   switch (phase_) {
   case phase::reading:
     if ((!x.has_clients && !is_busy)
@@ -37,12 +39,11 @@ stop_sequence::phase stop_sequence::step(const status& x, instant now) noexcept 
       phase_ = phase::answering;
     break;
   case phase::answering:
-    is_overdue_ = now >= last_answer_ + x.max_cluster_wait;
-    if ((!is_busy && !x.is_reading)
-        || (is_overdue_ && (!x.hands_over_leases || now >= handover_deadline_)))
-      phase_ = phase::writing;
+    if ((!is_busy && !x.is_reading) || gives_up) phase_ = phase::writing;
     break;
   case phase::writing:
+    // Peers bring leases and bans until the exit, and rely on each one that is acknowledged.
+    if (x.awaits_cluster && !gives_up) break;
     if (!x.has_clients || now >= last_response_ + timing::goodbye) phase_ = phase::done;
     break;
   case phase::done:

@@ -39,7 +39,8 @@ public:
 
   /// Returns the time at which all open questions to the application must fail.
   instant answer_deadline() const noexcept { return answer_deadline_; }
-  /// Call this every few milliseconds. It skips no phase.
+  /// Call this every few milliseconds. It skips no phase. After `done`, the gateway must read no
+  /// further message of a peer.
   phase step(const status&, instant now) noexcept;
 
 private:

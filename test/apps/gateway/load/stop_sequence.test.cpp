@@ -34,6 +34,17 @@ TEST_CASE("stop: each wait has its own limit") {
         == 25);
 }
 
+TEST_CASE("stop: a lease that arrives just before the exit is passed on first") {
+  const auto end_if_confirmed_at = [](millis confirmed) {
+    return tenths_until(stop_sequence::phase::done, [=](millis t) {
+      const bool has_lease = t >= 2ms && t < confirmed; // The last phase begins after 1 ms.
+      return stop_sequence::status{.awaits_cluster = has_lease, .hands_over_leases = has_lease};
+    });
+  };
+  CHECK(end_if_confirmed_at(1s) == 10);
+  CHECK(end_if_confirmed_at(1h) == 30);
+}
+
 TEST_CASE("stop: only the complete requests of a proxy prolong the reading") {
   const auto reading_time = [](millis last_request) {
     return tenths_until(stop_sequence::phase::answering, [=](millis t) {
