@@ -12,6 +12,8 @@ namespace rollcall::gateway {
 
 void lease_handover::hand_over(bool draining) {
   draining_ = draining;
+  // The tracker lists a gateway before that one is ready, but its notification may come later.
+  others_.on_peers_changed();
   // A gateway that stops is no alternative, and the only heir may lose its link during a probe.
   const auto stays = [this](const std::string& x) { return !removals_.is_leaving(x); };
   const bool has_choice = std::ranges::count_if(others_.reachable(), stays) > 1;

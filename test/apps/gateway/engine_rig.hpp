@@ -44,9 +44,11 @@ public:
     std::deque<task>{}.swap(posted_); // They may own sessions, which must end before the engine.
   }
 
+  /// Lets the tracker list the other gateway, without a notification yet.
+  void list_peer(const host& other) { known_.push_back({other.logic->name, other.node_}); }
   /// Makes the other gateway known to this one.
   void meet(const host& other) {
-    known_.push_back({other.logic->name, other.node_});
+    list_peer(other);
     logic->others->on_peers_changed();
   }
   void list_peers(std::vector<peer_gateway> all) {

@@ -132,6 +132,17 @@ TEST_CASE("leases: a lease keeps its user in a handover, and its loss is logged"
   }
 }
 
+TEST_CASE("leases: a gateway is an heir before the tracker's notification of it arrives") {
+  host a{'a'}, b{'b'};
+  lease_clients x;
+  x.create(a, "eve", "room");
+  x.finish(a);
+  a.list_peer(b);
+  a.logic->retire(true);
+  a.deliver_to(b);
+  CHECK(b.unanswered.size() == 1);
+}
+
 TEST_CASE("leases: a handover that events push out of the log makes no second lease") {
   load_limits capacity;
   capacity.relay_log = 200;
