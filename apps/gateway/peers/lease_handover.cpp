@@ -40,7 +40,8 @@ void lease_handover::hand_over(bool draining) {
 // Rendezvous hashing spreads the leases. Two gateways that pass on the same lease, because an
 // acknowledgment was lost, choose the same heir. A repeat keeps its heir, which may have the
 // lease already. A gateway from which the lease came is the last choice: it may be stopping, and
-// the two would take each other's presence for the successor.
+// the two would take each other's presence for the successor. Any other gateway that stops is a
+// late choice, because it may have no time left to pass the lease on.
 std::string lease_handover::choose_heir(const std::string& name, const handover& way) const {
   auto heirs = others_.reachable();
   const auto& x = table_.at(name);
@@ -53,7 +54,8 @@ std::string lease_handover::choose_heir(const std::string& name, const handover&
   if (heirs.empty()) return {};
   return std::ranges::max(heirs, {}, [&](const std::string& heir) {
     return std::tuple{heir == way.heir || !x.came_through.contains(heir), !others_.is_overdue(heir),
-                      heir == way.heir, std::hash<std::string>{}(heir + name)};
+                      heir == way.heir, !removals_.is_leaving(heir),
+                      std::hash<std::string>{}(heir + name)};
   });
 }
 

@@ -243,7 +243,7 @@ TEST_CASE_METHOD(two_heirs, "leases: a gateway that hangs gets none if another o
   CHECK(a.warnings.empty());
 }
 
-TEST_CASE_METHOD(two_heirs, "leases: the only heir that keeps running is not probed first") {
+TEST_CASE_METHOD(two_heirs, "leases: the only heir that keeps running gets all, without a probe") {
   a.meet(healthy);
   healthy.meet(a);
   healthy.logic->retire(true);
@@ -251,7 +251,7 @@ TEST_CASE_METHOD(two_heirs, "leases: the only heir that keeps running is not pro
   a.list_peers({});
   stop("1h", true);
   a.deliver_to(hung);
-  CHECK(adopted_by(hung) != 0);
+  CHECK(adopted_by(hung) == lease_count);
 }
 
 TEST_CASE_METHOD(two_heirs, "leases: if all heirs hang, each lease waits for one of them") {
