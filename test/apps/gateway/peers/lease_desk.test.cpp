@@ -132,6 +132,17 @@ TEST_CASE("leases: a lease keeps its user in a handover, and its loss is logged"
   }
 }
 
+TEST_CASE("leases: a gateway is an heir before the tracker's notification of it arrives") {
+  host a{'a'}, b{'b'};
+  lease_clients x;
+  x.create(a, "eve", "room");
+  x.finish(a);
+  a.list_peer(b);
+  a.logic->retire(true);
+  a.deliver_to(b);
+  CHECK(b.unanswered.size() == 1);
+}
+
 TEST_CASE("leases: a handover that events push out of the log makes no second lease") {
   load_limits capacity;
   capacity.relay_log = 200;
@@ -232,7 +243,7 @@ TEST_CASE_METHOD(two_heirs, "leases: a gateway that hangs gets none if another o
   CHECK(a.warnings.empty());
 }
 
-TEST_CASE_METHOD(two_heirs, "leases: the only heir that keeps running is not probed first") {
+TEST_CASE_METHOD(two_heirs, "leases: the only heir that keeps running gets all, without a probe") {
   a.meet(healthy);
   healthy.meet(a);
   healthy.logic->retire(true);
@@ -240,7 +251,7 @@ TEST_CASE_METHOD(two_heirs, "leases: the only heir that keeps running is not pro
   a.list_peers({});
   stop("1h", true);
   a.deliver_to(hung);
-  CHECK(adopted_by(hung) != 0);
+  CHECK(adopted_by(hung) == lease_count);
 }
 
 TEST_CASE_METHOD(two_heirs, "leases: if all heirs hang, each lease waits for one of them") {
