@@ -2,6 +2,7 @@
 
 #include "base/descriptor.hpp"
 #include "gateway/basics/ban_file.hpp"
+#include "gateway/basics/scope_exit.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
@@ -51,6 +52,8 @@ void write_durably(const descriptor& file, std::string_view bytes, const fs::pat
 void replace_ban_file(const descriptor& directory, const fs::path& path, const std::string& lines) {
   const auto draft = path.string() + ".new";
   ::unlink(draft.c_str());
+  // A part of a draft would keep the last free space of the disk from further bans.
+  const scope_exit remove_draft{[&draft] { ::unlink(draft.c_str()); }};
   const descriptor file{
       ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR)};
   require_of_disk(static_cast<bool>(file), path);

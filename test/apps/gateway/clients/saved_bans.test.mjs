@@ -1,7 +1,7 @@
 // Bans survive the restart of all gateways, in a file that each of them writes.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { spawn } from "node:child_process"
+import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -118,6 +118,13 @@ test("a ban that cannot be saved holds, and is saved once the directory works", 
   assert.deepEqual(await ban(a, "eve"), {})
   await a.kill()
   assert.equal(await banned(await start()), "ada,bob,eve")
+})
+
+test("a file that does not fit on the disk leaves no part behind", async t => {
+  const start = await restartable(t), a = await start()
+  execFileSync("prlimit", [`--pid=${a.child.pid}`, "--fsize=10"])
+  assert.deepEqual(await ban(a, "ada"), { unsaved: true })
+  await until(() => readdirSync(start.directory).length === 0, "the removal of the part")
 })
 
 test("a disk that hangs delays only the response to a ban, and not the exit", async t => {
