@@ -3,6 +3,7 @@
 #include "actors/messages/early_caller.hpp"
 #include "actors/callbacks/notices.hpp"
 #include "actors/callbacks/callback_workers.hpp"
+#include "actors/subscriptions/observers.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
 #include "cluster/runtime/end_reason.hpp"
 #include "cluster/runtime/own_threads.hpp"
@@ -18,9 +19,6 @@ struct callbacks {
   std::string node;
   std::string tracker;
 };
-
-/// Events have no credit: beyond this number of waiting events, new ones are dropped.
-constexpr std::size_t most_waiting_events = 65'536;
 
 class callback_actor : public cluster::on_own_threads<caf::event_based_actor>, public early_caller {
 public:
@@ -48,7 +46,7 @@ public:
           });
         },
         [this](const event_msg& x) {
-          if (queue_->waiting() >= most_waiting_events) return;
+          if (!has_room_for_event(queue_->waiting(), what_->node, what_->tracker)) return;
           queue_->push([what = what_, x] {
             if (what->event)
               call_or_log(what->node, what->tracker, "an observer", [&] { what->event(x.event); });

@@ -8,6 +8,15 @@
 
 namespace rollcall::actors {
 
+bool has_room_for_event(std::size_t waiting, const std::string& node, const std::string& tracker) {
+  constexpr std::size_t max_waiting = 65'536; // That many events take about 20 MiB.
+  if (waiting < max_waiting) return true;
+  notify({notice_level::warning, "slow_subscriber", errc::limit_reached, node, tracker,
+          "an observer is " + std::to_string(max_waiting)
+              + " events behind, and loses further ones: make its callback faster"});
+  return false;
+}
+
 expected<bool> observer_list::add(const caf::actor_addr& who, handles& used) {
   // Pruning when the number has doubled takes constant time for each observer.
   if (by_id_.size() >= std::min(prune_at_, limit_)) {

@@ -20,6 +20,10 @@ constexpr std::size_t max_listeners(const limits& set) noexcept {
   return set.max_subscriptions == limits{}.max_subscriptions ? 65'536 : set.max_subscriptions;
 }
 
+/// Events have no credit, so a slow callback loses those beyond a limit. Returns false, and logs
+/// the loss, if the next event must be dropped.
+bool has_room_for_event(std::size_t waiting, const std::string& node, const std::string& tracker);
+
 /// Thread-safety: none.
 class observer_list {
 public:

@@ -52,6 +52,18 @@ TEST_CASE("a view that lists a roster ends right, although the roster has skippe
   CHECK(handler->leaves == 0);
 }
 
+TEST_CASE("an observer that is too slow loses events, and that is logged") {
+  const notice_kinds notices;
+  std::promise<void> go;
+  test_system system;
+  const auto lobby = system.started({}, scripted_handler({.info = [](auto&&...) { throw 1; }}));
+  REQUIRE(lobby.observe([until = go.get_future().share()](const auto&) { until.wait(); }));
+  for (int i = 0; i < 65'538; ++i)
+    rollcall::compat::anon_send(lobby.shard(0), rollcall::info_msg{});
+  CHECK(eventually([&] { return notices.count("slow_subscriber") == 1; }));
+  go.set_value();
+}
+
 TEST_CASE("the handler of a restarted shard gets many topics in one diff") {
   notes sizes;
   test_system system;
