@@ -2,6 +2,7 @@
 
 #include "actors/callbacks/notices.hpp"
 #include "actors/state/tracker_state.hpp"
+#include "actors/subscriptions/observers.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/runtime/simulator.hpp"
 
@@ -32,11 +33,10 @@ actors::node_state::link_limit_of(const caf::strong_actor_ptr& remote) const {
 
 namespace {
 
-constexpr std::size_t most_waiting_events = 65'536;
 constexpr std::size_t most_early_events = 256;
 
-void push(const actors::node_state::observer& to, const cluster_event& x) {
-  if (to.queue->waiting() < most_waiting_events)
+void push(const actors::node_state::observer& to, const cluster_event& x, const std::string& node) {
+  if (actors::has_room_for_event(to.queue->waiting(), node, {}))
     to.queue->push([call = to.call, x] { (*call)(x); });
 }
 
@@ -48,7 +48,7 @@ void actors::node_state::tell(const cluster_event& x) {
   if (x.kind == cluster_event_kind::peer_up) up.insert_or_assign(x.node, x);
   if (x.kind == cluster_event_kind::peer_down) up.erase(x.node);
   if (x.kind == cluster_event_kind::fatal && !fatal) fatal = {x.code, x.text};
-  for (const auto& [id, to] : observers) push(to, x);
+  for (const auto& [id, to] : observers) push(to, x, name);
   const bool is_told_again = x.kind == cluster_event_kind::peer_up // by `take_first_events`
                              || x.kind == cluster_event_kind::peer_down
                              || x.kind == cluster_event_kind::fatal;
@@ -88,7 +88,7 @@ std::shared_ptr<actors::callback_queue> actors::node_state::add_observer(std::ui
     queue->close();
     return queue;
   }
-  for (const auto& x : take_first_events()) push(to, x);
+  for (const auto& x : take_first_events()) push(to, x, name);
   observers.emplace(id, to);
   callbacks.add(queue);
   return queue;
