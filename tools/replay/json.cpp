@@ -98,10 +98,10 @@ std::optional<value_set> to_values(const json::array& x) {
   return result;
 }
 
-std::optional<crdt::vector_clock> to_clock(const json::value& x) {
+std::optional<vector_clock> to_clock(const json::value& x) {
   const auto* members = x.if_object();
   if (!members) return std::nullopt;
-  crdt::vector_clock result;
+  vector_clock result;
   for (const auto& e : *members) {
     const auto life = parse_life({e.key().data(), e.key().size()});
     const auto clock = number_of(e.value());

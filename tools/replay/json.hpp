@@ -3,7 +3,6 @@
 #pragma once
 
 #include "tools/replay/value.hpp"
-#include "tools/replay/vector_clock.hpp"
 
 #include <boost/json/fwd.hpp>
 
@@ -32,6 +31,6 @@ bool true_at(const json::object&, std::string_view name);
 std::optional<std::string> to_meta(const json::value&); ///< canonical bytes
 std::optional<value> to_value(const json::value&);
 std::optional<value_set> to_values(const json::array&);
-std::optional<crdt::vector_clock> to_clock(const json::value&);
+std::optional<vector_clock> to_clock(const json::value&);
 
 } // namespace rollcall::replay

@@ -27,7 +27,6 @@ int refuse(const std::string& why) {
 po::options_description visible_options() {
   po::options_description result("Options");
   auto add = result.add_options();
-  add("clock", po::value<paths>()->composing(), "FILE: records of vector clocks (JSON Lines)");
   add("phash2", po::value<paths>()->composing(), "FILE: records of topic hashes (tab separated)");
   add("piece", po::value<std::size_t>()->default_value(0),
       "cut messages into pieces of at most N presences (0: as a shard does)");
@@ -51,16 +50,14 @@ int run(const po::variables_map& given) {
   const auto list = [&](const char* name) {
     return given.count(name) != 0 ? given[name].as<paths>() : paths{};
   };
-  std::vector<std::pair<std::string, std::string>> traces, clocks, hashes;
-  for (const auto& [name, to] :
-       {std::pair{"trace", &traces}, {"clock", &clocks}, {"phash2", &hashes}})
+  std::vector<std::pair<std::string, std::string>> traces, hashes;
+  for (const auto& [name, to] : {std::pair{"trace", &traces}, {"phash2", &hashes}})
     if (const auto code = read_all(list(name), *to); code != all_hold) return code;
-  if (traces.empty() && clocks.empty() && hashes.empty())
-    return refuse("nothing to replay: give FILE, --clock FILE or --phash2 FILE");
+  if (traces.empty() && hashes.empty())
+    return refuse("nothing to replay: give FILE or --phash2 FILE");
   const settings cut{given["piece"].as<std::size_t>(), given["removal-log"].as<std::size_t>()};
   tally total;
   for (const auto& [name, text] : traces) report_trace(std::cout, name, text, cut, total);
-  for (const auto& [name, text] : clocks) report_clock(std::cout, name, text, total);
   for (const auto& [name, text] : hashes) report_phash2(std::cout, name, text, total);
   std::cout << total.passed << " passed, " << total.failed << " failed" << std::endl;
   return total.failed == 0 ? all_hold : something_fails;

@@ -1,5 +1,4 @@
-// Value for value comparison of pure functions with recorded results: vector
-// clocks (`clock.jsonl`) and topic hashes (`phash2.tsv`). One line, one record.
+// Compares our hash of a topic with a line of `phash2.tsv`.
 #pragma once
 
 #include <string>
@@ -8,7 +7,6 @@
 namespace rollcall::replay {
 
 /// Returns an error text if our results differ from the record, or nothing.
-std::string check_clock_record(std::string_view line);
 std::string check_phash2_record(std::string_view line);
 
 } // namespace rollcall::replay

@@ -11,35 +11,6 @@
 
 namespace rollcall::replay {
 
-namespace {
-
-template <class Check>
-void report_records(std::ostream& out, const std::string& path, std::string_view text, Check check,
-                    tally& total) {
-  constexpr std::size_t shown_at_most = 10;
-  tally here;
-  std::size_t number = 0;
-  while (const auto line = next_line(text, number)) {
-    const auto why = check(*line);
-    if (why.empty()) {
-      ++here.passed;
-    } else if (++here.failed <= shown_at_most) {
-      out << "FAIL " << path << ": line " << number << ": " << why << '\n';
-    }
-  }
-  if (here.passed + here.failed == 0) {
-    ++here.failed; // a check without records must not pass
-    out << "FAIL " << path << ": holds no record\n";
-  } else {
-    out << (here.failed == 0 ? "ok   " : "FAIL ") << path << ": " << here.passed + here.failed
-        << " records, " << here.failed << " wrong\n";
-  }
-  total.passed += here.passed;
-  total.failed += here.failed;
-}
-
-} // namespace
-
 std::optional<std::string> read_file(const std::string& path) {
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored)) return std::nullopt;
@@ -68,13 +39,28 @@ void report_trace(std::ostream& out, const std::string& path, std::string_view t
   out << '\n';
 }
 
-void report_clock(std::ostream& out, const std::string& path, std::string_view text, tally& total) {
-  report_records(out, path, text, check_clock_record, total);
-}
-
 void report_phash2(std::ostream& out, const std::string& path, std::string_view text,
                    tally& total) {
-  report_records(out, path, text, check_phash2_record, total);
+  constexpr std::size_t shown_at_most = 10;
+  tally here;
+  std::size_t number = 0;
+  while (const auto line = next_line(text, number)) {
+    const auto why = check_phash2_record(*line);
+    if (why.empty()) {
+      ++here.passed;
+    } else if (++here.failed <= shown_at_most) {
+      out << "FAIL " << path << ": line " << number << ": " << why << '\n';
+    }
+  }
+  if (here.passed + here.failed == 0) {
+    ++here.failed; // a check without records must not pass
+    out << "FAIL " << path << ": holds no record\n";
+  } else {
+    out << (here.failed == 0 ? "ok   " : "FAIL ") << path << ": " << here.passed + here.failed
+        << " records, " << here.failed << " wrong\n";
+  }
+  total.passed += here.passed;
+  total.failed += here.failed;
 }
 
 } // namespace rollcall::replay

@@ -23,7 +23,6 @@ std::optional<std::string> read_file(const std::string& path);
 void report_trace(std::ostream&, const std::string& path, std::string_view text, const settings&,
                   tally&);
 /// Returns a line for each of the first failing records, and one for the file.
-void report_clock(std::ostream&, const std::string& path, std::string_view text, tally&);
 void report_phash2(std::ostream&, const std::string& path, std::string_view text, tally&);
 
 } // namespace rollcall::replay

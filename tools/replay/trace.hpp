@@ -2,7 +2,6 @@
 #pragma once
 
 #include "tools/replay/value.hpp"
-#include "tools/replay/vector_clock.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -33,7 +32,7 @@ enum class op_kind : std::uint8_t {
 
 /// The recorded state of the acting replica after the operation.
 struct recorded_state {
-  crdt::vector_clock context;
+  vector_clock context;
   std::optional<value_set> online; ///< only in some lines
 };
 

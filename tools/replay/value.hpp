@@ -31,6 +31,8 @@ struct value {
 };
 
 using value_set = std::set<value>;
+/// The clock that a replica knows of each replica.
+using vector_clock = std::map<replica_id, crdt::clock_value>;
 
 /// "t1/k2 of r1:1003 r1#1@5", for reports.
 std::string to_string(const value&);
