@@ -51,7 +51,7 @@ SUITES = {
     "sim/mesh/": "cluster",
     "tools/faults/": "faults faults_tls faults_namespaces faults_detection",
     "tools/replay/": "conformance conformance_replay",
-    "tools/sim/": "simulation_same_deadline simulation_leaves_in_pieces simulation_keys simulation_mesh_scale",
+    "tools/sim/": "simulation_same_deadline simulation_leaves_in_pieces simulation_keys",
     "examples/live_room/": "gateway_live_room",
     "docs/web/": "gateway_recipes",
     "script/": "scripts_help retest docs_options docs_metrics",

@@ -145,7 +145,6 @@ if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   # One thread leaves the other core to other tests. A small cluster tests the default of two.
   add_test(NAME simulation_scale CONFIGURATIONS all COMMAND rollcall_sim --scale 200 --threads 1)
   add_test(NAME simulation_scale_threads COMMAND rollcall_sim --scale 50)
-  add_test(NAME simulation_mesh_scale COMMAND rollcall_sim --mesh-scale 50)
   set_tests_properties(simulation_scale simulation_scale_threads PROPERTIES LABELS scale TIMEOUT 1800)
   add_test(NAME simulation_seeds COMMAND rollcall_sim --seeds 2000 --from 100000)
   add_test(NAME simulation_loads COMMAND rollcall_sim --loads --seeds 50 --from 1)

@@ -16,4 +16,4 @@ find_package(Threads REQUIRED)
 target_link_libraries(rollcall_sim PRIVATE Boost::program_options Threads::Threads)
 target_compile_options(rollcall_sim PRIVATE $<$<CONFIG:Release>:-O1>) # the libraries do most of the work
 rollcall_target(rollcall_sim)
-rollcall_together(rollcall_sim ALONE mesh_scale.cpp)
+rollcall_together(rollcall_sim)

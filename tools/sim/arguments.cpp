@@ -69,10 +69,6 @@ po::options_description described() {
   d.add_options()("loads", "steady loads with costly work instead (with --seed or --seeds)");
   d.add_options()("scale", text(),
                   "number of nodes (2 to 1000), for ten virtual minutes; prints a line of JSON");
-  d.add_options()(
-      "mesh-scale", text(),
-      "number of nodes (2 to 1000) that find each other from one seed, and again after a cut; "
-      "prints a line of JSON");
   d.add_options()("faults", text(), "all, none, or names separated by commas (default all)");
   return d;
 }
@@ -141,15 +137,11 @@ arguments read(const po::variables_map& given) {
   if (has("replicas")) a.mix.nodes = static_cast<int>(number(given, "replicas", 2, 9));
   if (has("shards")) a.mix.shards = static_cast<int>(number(given, "shards", 1, 3));
   if (has("ops")) a.mix.ops = static_cast<int>(number(given, "ops", 0, 1'000'000));
-  const auto scale = [&](const char* name) {
-    if (!has(name)) return std::size_t{0};
+  if (has("scale")) {
     if (a.canaries || has("canary") || a.tale || a.verbose || has("seeds") || a.only.size() > 1)
-      throw bad_argument("give --" + std::string{name}
-                         + " alone, or with one --seed and --threads");
-    return static_cast<std::size_t>(number(given, name, least_scale, most_scale));
-  };
-  a.scale = scale("scale");
-  a.mesh_scale = scale("mesh-scale");
+      throw bad_argument("give --scale alone, or with one --seed");
+    a.scale = static_cast<std::size_t>(number(given, "scale", least_scale, most_scale));
+  }
   std::string unknown;
   if (!parse_faults(has("faults") ? given["faults"].as<std::string>() : "all", a.mix.faults,
                     unknown))

@@ -24,7 +24,6 @@ struct arguments {
   int (*mode)(const arguments&) = {}; ///< of modes.hpp; null: whole clusters
   bool canaries = false;              ///< print the table of all bugs
   std::size_t scale = 0;              ///< --scale: number of nodes; in place of seeds
-  std::size_t mesh_scale = 0;         ///< --mesh-scale: the same for the mesh
   bug canary = bug::none;             ///< the bug that is built in
   const story* tale = nullptr;        ///< --story; in place of seeds
   sim::mix mix;

@@ -4,7 +4,6 @@
 #include "sim/shrink.hpp"
 #include "tools/sim/arguments.hpp"
 #include "tools/sim/canaries.hpp"
-#include "tools/sim/mesh_scale.hpp"
 #include "tools/sim/modes.hpp"
 #include "tools/sim/scale.hpp"
 
@@ -151,11 +150,6 @@ int main(int argc, char** argv) {
   if (a.scale != 0) {
     tune_malloc(argv);
     const auto result = run_scale(a.scale, a.only.empty() ? 1 : a.only.front(), a.threads);
-    std::printf("%s\n", to_json(result).c_str());
-    return result.good() ? 0 : 1;
-  }
-  if (a.mesh_scale != 0) {
-    const auto result = run_mesh_scale(a.mesh_scale, a.only.empty() ? 1 : a.only.front());
     std::printf("%s\n", to_json(result).c_str());
     return result.good() ? 0 : 1;
   }

@@ -6,7 +6,7 @@
 # These run in `script/test --extended`.
 set_tests_properties(
   # long searches and floods, benchmarks, and repetitions of a suite in another variant
-  exhaustive simulation_scale simulation_scale_threads simulation_mesh_scale
+  exhaustive simulation_scale simulation_scale_threads
   simulation_seeds simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
   faults_loopback faults_upgrade hostile crowd net_portable gateway_tour
   # seeded bugs
@@ -37,7 +37,7 @@ set_tests_properties(gateway_changes gateway_http docs_options PROPERTIES LABELS
 # These keep a core busy, like all tests with the label pure, fuzz or install. They run at a low
 # priority, one for each core.
 set_tests_properties(
-  simulation_seeds simulation_mesh_scale simulation_loads simulation_same_deadline simulation_keys
+  simulation_seeds simulation_loads simulation_same_deadline simulation_keys
   simulation_leaves_in_pieces
   simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
   conformance conformance_unpack conformance_replay conformance_replay_small_pieces
