@@ -142,10 +142,9 @@ rollcall_test(upstream PURE SHORT FOLDERS compat/upstream LIBS rollcall_sim_lib)
 rollcall_test(regression PURE SHORT FOLDERS system/regression LIBS rollcall_sim_lib)
 if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   # 200 nodes for ten virtual minutes; 1000 by hand: rollcall_sim --scale 1000
-  # One thread leaves the other core to other tests. A small cluster tests the default of two.
-  add_test(NAME simulation_scale CONFIGURATIONS all COMMAND rollcall_sim --scale 200 --threads 1)
-  add_test(NAME simulation_scale_threads COMMAND rollcall_sim --scale 50)
-  set_tests_properties(simulation_scale simulation_scale_threads PROPERTIES LABELS scale TIMEOUT 1800)
+  add_test(NAME simulation_scale CONFIGURATIONS all COMMAND rollcall_sim --scale 200)
+  add_test(NAME simulation_scale_small COMMAND rollcall_sim --scale 50)
+  set_tests_properties(simulation_scale simulation_scale_small PROPERTIES LABELS scale TIMEOUT 1800)
   add_test(NAME simulation_seeds COMMAND rollcall_sim --seeds 2000 --from 100000)
   add_test(NAME simulation_loads COMMAND rollcall_sim --loads --seeds 50 --from 1)
   add_test(NAME simulation_same_deadline COMMAND rollcall_sim --loads --seed 1231930126)

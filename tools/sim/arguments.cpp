@@ -67,8 +67,7 @@ po::options_description described() {
   d.add_options()("lines", "nodes that join over slow lines instead (with --seed or --seeds)");
   d.add_options()("keys", "claims and requests to keys instead (with --seed or --seeds)");
   d.add_options()("loads", "steady loads with costly work instead (with --seed or --seeds)");
-  d.add_options()("scale", text(),
-                  "number of nodes (2 to 1000), for ten virtual minutes; prints a line of JSON");
+  d.add_options()("scale", text(), "number of nodes (2 to 1000), for ten virtual minutes");
   d.add_options()("faults", text(), "all, none, or names separated by commas (default all)");
   return d;
 }

@@ -11,12 +11,10 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
-#include <cstdlib>
 #include <ctime>
 #include <iostream>
 #include <optional>
 #include <string>
-#include <unistd.h>
 #include <vector>
 
 namespace {
@@ -114,20 +112,6 @@ int simulate(const arguments& a) {
   return print_totals(sum.passed + sum.failed, sum.failed);
 }
 
-/// Starts this program again with settings for malloc, which glibc reads from the environment: huge
-/// pages, since the many nodes take gigabytes, and large caches of free memory, which save a
-/// quarter of the time.
-void tune_malloc(char** argv) {
-  constexpr const char* variable = "GLIBC_TUNABLES";
-  constexpr const char* settings = "glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000"
-                                   ":glibc.malloc.trim_threshold=17179869184"
-                                   ":glibc.malloc.top_pad=268435456"
-                                   ":glibc.malloc.mmap_threshold=1073741824";
-  if (std::getenv(variable) != nullptr) return;
-  if (::setenv(variable, settings, 0) == 0) ::execv("/proc/self/exe", argv);
-  // Without them it is only slower.
-}
-
 } // namespace
 
 int main(int argc, char** argv) {
@@ -148,10 +132,9 @@ int main(int argc, char** argv) {
   const auto& a = *given.args;
   if (a.canaries) return show_canaries(a);
   if (a.scale != 0) {
-    tune_malloc(argv);
-    const auto result = run_scale(a.scale, a.only.empty() ? 1 : a.only.front(), a.threads);
-    std::printf("%s\n", to_json(result).c_str());
-    return result.good() ? 0 : 1;
+    const auto what = run_scale(a.scale, a.only.empty() ? 1 : a.only.front());
+    if (!what.empty()) std::cout << "failed: " << what << '\n';
+    return print_totals(1, what.empty() ? 0 : 1);
   }
   if (a.mode) return a.mode(a);
   return a.tale ? tell(*a.tale, a) : simulate(a);

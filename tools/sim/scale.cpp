@@ -3,14 +3,12 @@
 #include "cluster/gossip/gossip.hpp"
 #include "rollcall/meta.hpp"
 #include "sim/random.hpp"
-#include "tools/sim/crew.hpp"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <chrono>
 #include <cstdio>
-#include <cstdlib>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -26,16 +24,15 @@ using namespace cluster;
 using namespace std::chrono_literals;
 
 // The schedule of the ten minutes.
-constexpr instant start_over = 10s, idle_from = 30s, busy_from = 90s, stall_from = 150s,
-                  split_from = 240s, link_loss = 5s, heal_at = 300s, busy_to = 540s, end_at = 600s;
+constexpr instant start_over = 10s, busy_from = 90s, stall_from = 150s, split_from = 240s,
+                  link_loss = 5s, heal_at = 300s, busy_to = 540s, end_at = 600s;
 constexpr instant period = 1500ms;
 constexpr std::size_t stalled = 10;
 constexpr instant stall_for = 12s; // shorter than down_period
 constexpr double changes_per_ms = 0.1, loss = 0.01;
-/// Time goes in rounds. A frame takes one or two, so what happens in a round on one node has no
-/// effect on another one in the same round, and threads meet only between rounds. With many nodes
-/// the frames are slower, as between distant data centres: a node then reads several of them in a
-/// round, while its memory is in the cache.
+/// Time goes in rounds, and a frame takes one or two. With many nodes the frames are slower, as
+/// between distant data centres: a node then reads several of them in a round, while its memory is
+/// in the cache.
 constexpr instant round_of(std::size_t nodes) { return nodes > 200 ? 25ms : 5ms; }
 constexpr std::size_t most_delay = 2, slots = most_delay + 1;
 
@@ -64,25 +61,23 @@ struct node {
   std::optional<instant> wake_at;
   bool more = false, running = false;
   std::uint64_t keys = 0, live_from = 0; ///< keys [live_from, keys) are tracked
-  std::uint64_t bytes = 0, frames = 0, false_downs = 0;
-  std::vector<float> latencies;
+  std::uint64_t bytes = 0, false_downs = 0, remote_joins = 0;
 };
 
 class cluster_of {
 public:
-  cluster_of(std::size_t n, std::uint64_t seed, unsigned threads, instant one_round, double lost)
-      : threads_(threads), one_round_(one_round), loss_(lost), r_(seed) {
+  cluster_of(std::size_t n, std::uint64_t seed, instant one_round, double lost)
+      : one_round_(one_round), loss_(lost), r_(seed) {
     options_.limits.max_replicas = std::max<std::size_t>(options_.limits.max_replicas, n + 1);
     for (std::size_t i = 0; i < n; ++i) {
       nodes_.emplace_back(std::make_unique<node>(seed * 1'000'003 + i));
       nodes_.back()->name = name_of(i);
     }
     due_.assign(n, instant::max());
-    out_.resize(n);
     for (auto& x : mail_) x.assign(n, 0);
   }
 
-  scale_result run();
+  std::string run();
   std::optional<quiet_costs> run_quiet();
 
 private:
@@ -104,11 +99,11 @@ private:
   std::size_t slot_in(std::size_t rounds) const {
     return (static_cast<std::size_t>(now_ / one_round_) + rounds) % slots;
   }
-  void find_busy();
+  void run_round();
   void turn(std::size_t i);
   void start(std::size_t i);
   void start_due();
-  /// Runs rounds in this thread. Returns the milliseconds until `done`, or nothing after `limit`.
+  /// Runs rounds. Returns the milliseconds until `done`, or nothing after `limit`.
   std::optional<double> run_for(instant limit, const std::function<bool()>& done = {});
   void change();
   /// There are as many rooms as nodes, each with some presences of several nodes.
@@ -117,16 +112,13 @@ private:
   }
   void links();
   void step(std::size_t i, const event& e);
-  void pass_on();
   std::uint64_t sum(std::uint64_t node::*what) const {
     std::uint64_t all = 0;
     for (auto& n : nodes_) all += (*n).*what;
     return all;
   }
-  bool all_know(const std::vector<crdt::clock_value>& clocks);
   bool all_equal() const;
 
-  unsigned threads_;
   instant one_round_;
   double loss_;
   random r_;
@@ -136,12 +128,9 @@ private:
   // must not cost a cache miss per node.
   std::vector<instant> due_; ///< the next tick or timer
   std::array<std::vector<std::uint8_t>, slots> mail_;
-  std::vector<std::vector<letter>> out_; ///< sent in this round, by sender
-  std::vector<std::uint32_t> busy_;      ///< nodes that are not idle in it
   instant now_{0};
   std::size_t started_ = 0;
   double changes_due_ = 0;
-  std::size_t known_to_ = 0; ///< the first node that all_know has not checked
 };
 
 std::uint64_t cluster_of::wall_us() const {
@@ -176,31 +165,25 @@ void cluster_of::step(std::size_t i, const event& e) {
   for (auto& f : did.frames)
     for (auto& to : f.to) {
       n.bytes += f.bytes->size();
-      ++n.frames;
       if (n.r.chance(loss_)) continue;
-      out_[i].push_back({static_cast<std::uint32_t>(i), place_of(to), f.bytes});
+      letter l{static_cast<std::uint32_t>(i), place_of(to), f.bytes};
+      const auto slot = slot_in(delay(l));
+      mail_[slot][l.to] = 1;
+      nodes_[l.to]->inbox[slot].push_back(std::move(l));
     }
   for (auto& x : did.events)
     if (x.what == tracker_event_kind::replica_down && !may_be_down(i, place_of(x.whose.name)))
       ++n.false_downs;
-  // The key of a sampled join contains its time.
   for (auto& r : did.reports)
-    for (auto& c : r.changes) {
-      if (!c.join || r.whose.name == n.name || now_ >= split_from) continue;
-      const auto p = n.machine->state().table().view(c.what);
-      if (p.topic() == "sample")
-        n.latencies.push_back(static_cast<float>(now_.count())
-                              - std::strtof(std::string{p.key()}.c_str(), nullptr));
-    }
+    for (auto& c : r.changes) n.remote_joins += c.join && r.whose.name != n.name;
   n.machine->take_back(std::move(did));
   due_[i] = n.more ? now_ : std::min(n.next_tick, n.wake_at.value_or(instant::max()));
 }
 
-void cluster_of::find_busy() {
-  busy_.clear();
+void cluster_of::run_round() {
   const auto& mail = mail_[slot_in(0)];
   for (std::size_t i = 0; i < nodes_.size(); ++i)
-    if (mail[i] != 0 || due_[i] <= now_) busy_.push_back(static_cast<std::uint32_t>(i));
+    if (mail[i] != 0 || due_[i] <= now_) turn(i);
 }
 
 void cluster_of::turn(std::size_t i) {
@@ -232,10 +215,8 @@ void cluster_of::change() {
   if (!n.running || stands(at)) return;
   static const rollcall::meta meta{{"name", "somebody"}, {"status", "online"}};
   if (n.keys - n.live_from < 10 || r_.chance(.5)) {
-    const bool sampled = !split() && now_ < split_from && r_.chance(.02);
-    const auto key = std::to_string(sampled ? static_cast<std::uint64_t>(now_.count()) : n.keys);
-    step(at, op_track{sampled ? "sample" : room_of(at, n.keys), key, 1, meta.bytes()});
-    if (!sampled) ++n.keys;
+    const auto key = n.keys++;
+    step(at, op_track{room_of(at, key), std::to_string(key), 1, meta.bytes()});
   } else {
     const auto key = n.live_from++;
     step(at, op_untrack{room_of(at, key), std::to_string(key), 1});
@@ -251,28 +232,6 @@ void cluster_of::links() {
         lost ? step(a, link_down{nodes_[b]->name}) : step(a, link_up{nodes_[b]->name});
 }
 
-/// Moves frames of this round to the inboxes, in order of the sender, so that the result
-/// does not depend on threads.
-void cluster_of::pass_on() {
-  for (auto& out : out_) {
-    for (auto& l : out) {
-      const auto slot = slot_in(delay(l));
-      mail_[slot][l.to] = 1;
-      nodes_[l.to]->inbox[slot].push_back(std::move(l));
-    }
-    out.clear();
-  }
-}
-
-bool cluster_of::all_know(const std::vector<crdt::clock_value>& clocks) {
-  for (; known_to_ < nodes_.size(); ++known_to_) {
-    const auto& st = nodes_[known_to_]->machine->state();
-    for (std::size_t k = 0; k < nodes_.size(); ++k)
-      if (k != known_to_ && st.prefix(nodes_[k]->machine->self()) < clocks[k]) return false;
-  }
-  return true;
-}
-
 bool cluster_of::all_equal() const {
   for (auto& n : nodes_)
     for (auto& m : nodes_) {
@@ -286,70 +245,27 @@ bool cluster_of::all_equal() const {
   return true;
 }
 
-scale_result cluster_of::run() {
-  const auto began = std::chrono::steady_clock::now();
-  scale_result result;
-  result.nodes = nodes_.size();
-  crew threads{threads_ - 1, [this](std::size_t i) { turn(busy_[i]); }};
-  const double n = static_cast<double>(nodes_.size());
+std::string cluster_of::run() {
   const double changes_a_round = changes_per_ms * static_cast<double>(one_round_.count());
-  std::uint64_t bytes_before = 0, frames_before = 0;
-  std::vector<crdt::clock_value> at_healing;
-  bool healed = false;
   for (; now_ < end_at; now_ += one_round_) {
     start_due();
     links();
     if (now_ >= busy_from && now_ < busy_to)
       for (changes_due_ += changes_a_round; changes_due_ >= 1; changes_due_ -= 1) change();
-    find_busy();
-    threads.run(busy_.size());
-    pass_on();
-
-    const auto per_node_s = [&](std::uint64_t all, std::uint64_t before, instant from) {
-      return static_cast<double>(all - before) / n
-             / std::chrono::duration<double>(now_ - from).count();
-    };
-    if (now_ == idle_from || now_ == busy_from) {
-      if (now_ == busy_from) {
-        result.idle_bytes_per_node_s = per_node_s(sum(&node::bytes), bytes_before, idle_from);
-        result.idle_frames_per_node_s = per_node_s(sum(&node::frames), frames_before, idle_from);
-      }
-      bytes_before = sum(&node::bytes);
-      frames_before = sum(&node::frames);
-    }
-    if (now_ == stall_from)
-      result.busy_bytes_per_node_s = per_node_s(sum(&node::bytes), bytes_before, busy_from);
-    if (now_ == heal_at)
-      for (auto& x : nodes_) at_healing.push_back(x->machine->state().clock());
-    if (now_ >= heal_at && !healed && now_.count() % 50 == 0 && all_know(at_healing)) {
-      healed = true;
-      result.agreed_after_periods =
-          static_cast<double>((now_ - heal_at).count()) / static_cast<double>(period.count());
-    }
+    run_round();
     if (now_.count() % 30'000 == 0)
       std::fprintf(stderr, "%lld of %lld virtual seconds\n",
                    static_cast<long long>(now_.count() / 1000),
                    static_cast<long long>(end_at.count() / 1000));
   }
-  result.agreed = healed && all_equal();
-  result.false_downs = sum(&node::false_downs);
-  std::vector<float> all;
-  for (auto& x : nodes_) all.insert(all.end(), x->latencies.begin(), x->latencies.end());
-  std::sort(all.begin(), all.end());
-  if (!all.empty()) {
-    result.join_p50_ms = all[all.size() / 2];
-    result.join_p99_ms = all[all.size() * 99 / 100];
-  }
-  result.wall_s = std::chrono::duration<double>(std::chrono::steady_clock::now() - began).count();
-  return result;
+  if (sum(&node::false_downs) != 0) return "a node has reported a live peer as down";
+  return all_equal() ? "" : "the nodes do not agree";
 }
 
 std::optional<double> cluster_of::run_for(instant limit, const std::function<bool()>& done) {
   for (const auto from = now_; now_ < from + limit; now_ += one_round_) {
     start_due();
-    find_busy();
-    for (const auto i : busy_) turn(i);
-    pass_on();
+    run_round();
     if (done && done()) return static_cast<double>((now_ - from).count());
   }
   return std::nullopt;
@@ -368,12 +284,10 @@ std::optional<quiet_costs> cluster_of::run_quiet() {
   const rollcall::meta meta{{"name", "somebody"}, {"status", "online"}};
   std::array<double, 21> joins{};
   for (auto& took : joins) {
-    for (auto& x : nodes_) x->latencies.clear();
+    const auto wanted = sum(&node::remote_joins) + peers;
     step(r_.below(nodes_.size()),
          op_track{"sample", std::to_string(now_.count()), 1, meta.bytes()});
-    const auto seen = run_for(period, [&] {
-      return std::ranges::count_if(nodes_, [](auto& x) { return x->latencies.empty(); }) == 1;
-    });
+    const auto seen = run_for(period, [&] { return sum(&node::remote_joins) == wanted; });
     if (!seen) return std::nullopt;
     took = *seen;
     run_for(100ms);
@@ -394,24 +308,12 @@ std::optional<quiet_costs> cluster_of::run_quiet() {
 
 } // namespace
 
-scale_result run_scale(std::size_t nodes, std::uint64_t seed, unsigned threads) {
-  return cluster_of{nodes, seed, threads, round_of(nodes), loss}.run();
+std::string run_scale(std::size_t nodes, std::uint64_t seed) {
+  return cluster_of{nodes, seed, round_of(nodes), loss}.run();
 }
 
 std::optional<quiet_costs> measure_quiet_cluster(std::size_t nodes) {
-  return cluster_of{nodes, 1, 1, 1ms, 0}.run_quiet();
-}
-
-std::string to_json(const scale_result& x) {
-  char text[640];
-  std::snprintf(text, sizeof text,
-                "{\"nodes\":%zu,\"idle_bytes_per_node_s\":%.1f,\"idle_frames_per_node_s\":%.2f,"
-                "\"busy_bytes_per_node_s\":%.1f,\"join_p50_ms\":%.1f,\"join_p99_ms\":%.1f,"
-                "\"false_downs\":%llu,\"agreed\":%s,\"agreed_after_periods\":%.2f,\"wall_s\":%.1f}",
-                x.nodes, x.idle_bytes_per_node_s, x.idle_frames_per_node_s, x.busy_bytes_per_node_s,
-                x.join_p50_ms, x.join_p99_ms, static_cast<unsigned long long>(x.false_downs),
-                x.agreed ? "true" : "false", x.agreed_after_periods, x.wall_s);
-  return text;
+  return cluster_of{nodes, 1, 1ms, 0}.run_quiet();
 }
 
 } // namespace rollcall::sim

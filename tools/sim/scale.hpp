@@ -1,8 +1,8 @@
 // rollcall_sim --scale N: many nodes with one shard each, for ten virtual minutes.
 //
 // The nodes start within ten seconds. After an idle minute there are 100 changes per second, 1 %
-// loss of frames, ten nodes that stall, and a partition into halves that heals. The result is a
-// line of JSON. The same N and seed give the same result, for any number of threads.
+// loss of frames, ten nodes that stall, and a partition into halves that heals. In the end all
+// nodes must agree, and none may have reported a peer as down that it could hear.
 #pragma once
 
 #include <cstddef>
@@ -12,23 +12,10 @@
 
 namespace rollcall::sim {
 
-struct scale_result {
-  std::size_t nodes = 0;
-  double idle_bytes_per_node_s = 0, idle_frames_per_node_s = 0, busy_bytes_per_node_s = 0;
-  double join_p50_ms = 0, join_p99_ms = 0;
-  std::uint64_t false_downs = 0;
-  bool agreed = false;
-  double agreed_after_periods = 0; ///< after the healing, about all earlier changes
-  double wall_s = 0;
-
-  bool good() const noexcept { return agreed && false_downs == 0; }
-};
-
 constexpr std::size_t least_scale = 2, most_scale = 1000;
 
-/// Progress goes to stderr.
-scale_result run_scale(std::size_t nodes, std::uint64_t seed, unsigned threads);
-std::string to_json(const scale_result&);
+/// Returns what has failed, or an empty string. Progress goes to stderr.
+std::string run_scale(std::size_t nodes, std::uint64_t seed);
 
 struct quiet_costs {
   double idle_bytes_per_node_s = 0;

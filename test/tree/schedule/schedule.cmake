@@ -6,7 +6,7 @@
 # These run in `script/test --extended`.
 set_tests_properties(
   # long searches and floods, benchmarks, and repetitions of a suite in another variant
-  exhaustive simulation_scale simulation_scale_threads
+  exhaustive simulation_scale simulation_scale_small
   simulation_seeds simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
   faults_loopback faults_upgrade hostile crowd net_portable gateway_tour
   # seeded bugs
