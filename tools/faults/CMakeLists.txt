@@ -1,10 +1,9 @@
 set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 REQUIRED COMPONENTS program_options)
 # rollcall_faults: clusters of real processes with scheduled faults. The pure part (schedule, load,
-# history, checker, figures) is a library, for its tests.
+# history, checker) is a library, for its tests.
 add_compile_options($<$<CONFIG:Release>:-O1>) # it waits for other processes most of the time
-add_library(rollcall_faults_lib STATIC checker.cpp figures.cpp key_watch.cpp load.cpp recorder.cpp schedule.cpp
-                                         incidents.cpp waits.cpp)
+add_library(rollcall_faults_lib STATIC checker.cpp key_watch.cpp load.cpp recorder.cpp schedule.cpp incidents.cpp)
 target_link_libraries(rollcall_faults_lib PUBLIC rollcall_mesh fmt::fmt)
 rollcall_target(rollcall_faults_lib)
 rollcall_together(rollcall_faults_lib)

@@ -1,7 +1,6 @@
 #include "tools/faults/campaign.hpp"
 
 #include "tools/faults/checker.hpp"
-#include "tools/faults/waits.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -91,12 +90,9 @@ bool campaign::settle(std::uint64_t number, const std::string& story, moment whe
   auto& records = cluster_.records();
   cluster_.healed();
   cluster_.read_every(read_while_healing);
-  waits waited;
   auto done = [&] {
     const bool direct = (when != moment::cut_healed || cluster_.links_direct())
                         && (when != moment::the_end || cluster_.beside_the_proxy().empty());
-    const auto what = cluster_.waits_for();
-    waited.now_for(what.empty() && !direct ? "a direct link" : what, clock::now());
     return direct && cluster_.all_up() && cluster_.linked() && cluster_.all_agree()
            && (when != moment::the_end || all_equal(records.now(), args_.nodes, 3));
   };
@@ -105,10 +101,8 @@ bool campaign::settle(std::uint64_t number, const std::string& story, moment whe
   const auto end = clock::now() + args_.patience;
   if (when == moment::beside_a_cut) wait(args_.patience, [&] { return cluster_.links_lost(); });
   bool in_time = false;
-  instant since = 0; // when all began to agree
   while (!in_time && clock::now() < end && cluster_.failure().empty()) {
     wait(std::chrono::ceil<milliseconds>(end - clock::now()), done);
-    since = cluster_.now();
     wait(look_on);
     in_time = done();
   }
@@ -118,28 +112,16 @@ bool campaign::settle(std::uint64_t number, const std::string& story, moment whe
   const auto absent = cluster_.take_absent();
   if (!absent.empty()) sum_.findings["absent"] += absent.size();
   const bool passed = v.passed() && absent.empty() && in_time && cluster_.failure().empty();
-  const bool measured = when == moment::healed || when == moment::the_end;
-  double equal = -1;
-  if (in_time && v.agreed_after.size() == static_cast<std::size_t>(args_.nodes)) {
-    const auto last = *std::max_element(v.agreed_after.begin(), v.agreed_after.end());
-    equal = static_cast<double>(std::max(since - records.now().healed, last)) / 1000;
-    if (measured) sum_.equal_ms.push_back(equal);
-    if (measured && equal > sum_.slowest_ms) {
-      sum_.slowest_ms = equal;
-      sum_.slowest = fmt::format("cycle {}: {}: waited {}", number, story, waited.told());
-    }
-  }
-  for (const auto x : v.visible_after) sum_.visible_ms.push_back(static_cast<double>(x) / 1000);
-  sum_.stale += v.stale;
   if (args_.verbose || !passed)
-    fmt::print("cycle {}: {}: {}, equal after {:.0f} ms, waited for {}\n", number, story,
-               passed ? "passed" : "FAILED", equal, waited.told());
+    fmt::print("cycle {}: {}: {}\n", number, story, passed ? "passed" : "FAILED");
   if (!passed) {
     for (std::size_t i = 0; i < std::min<std::size_t>(v.findings.size(), 10); ++i)
       fmt::print("  {}\n", to_string(v.findings[i]));
     for (std::size_t i = 0; i < std::min<std::size_t>(absent.size(), 10); ++i)
       fmt::print("  absent: {}\n", absent[i]);
-    if (!in_time) fmt::print("  not all equal after {} s\n", args_.patience.count() / 1000);
+    if (const auto what = cluster_.waits_for(); !in_time)
+      fmt::print("  still waiting after {} s for {}\n", args_.patience.count() / 1000,
+                 what.empty() ? "direct links and equal lists" : what);
     if (const auto pair = cluster_.beside_the_proxy(); when == moment::the_end && !pair.empty())
       fmt::print("  the link of {} does not pass through the proxy\n", pair);
     if (!cluster_.failure().empty()) fmt::print("  {}\n", cluster_.failure());

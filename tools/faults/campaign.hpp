@@ -15,11 +15,6 @@ struct tally {
   std::map<fault_kind, std::uint64_t> kinds;
   std::map<std::string, std::uint64_t> findings;
   std::uint64_t presences_hit = 0, faults = 0;
-  std::vector<double> equal_ms; ///< for each cycle, the time until the last node was right
-  std::vector<double> visible_ms;
-  double slowest_ms = -1; ///< of `equal_ms`
-  std::string slowest;    ///< the slowest cycle, and what it waited for
-  std::uint64_t stale = 0;
   double seconds = 0;
   std::string first_failed; ///< the command that replays it
 };

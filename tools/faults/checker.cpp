@@ -1,7 +1,6 @@
 #include "tools/faults/checker.hpp"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 
 namespace rollcall::faults {
@@ -67,7 +66,6 @@ void check_own(const history& h, const read& r, std::vector<finding>& out) {
 /// All reads of one topic by one node.
 struct row {
   // of the reads after the healing
-  std::optional<instant> right_since;
   bool was_right = false;
   std::vector<finding> last_wrong;
   // of all reads
@@ -94,7 +92,6 @@ bool comes_late(const history& h, const read& r, const finding& f, const row& to
 void take(const history& h, const read& r, row& to, std::vector<finding>& out) {
   auto wrong = wrong_with(h, r, h.healed);
   if (wrong.empty()) {
-    if (!to.right_since) to.right_since = r.completed;
     to.was_right = true;
   } else {
     if (to.was_right)
@@ -104,32 +101,8 @@ void take(const history& h, const read& r, row& to, std::vector<finding>& out) {
           f.what = finding::kind::flicker;
           out.push_back(f);
         }
-    to.right_since.reset();
   }
   to.last_wrong = std::move(wrong);
-}
-
-void measure(const history& h, int nodes, verdict& out) {
-  for (const auto& e : h.elements) {
-    if (e.acked == never || e.acked < h.healed) continue;
-    std::vector<instant> lacked(static_cast<std::size_t>(nodes), -1);
-    std::vector<bool> seen(static_cast<std::size_t>(nodes), false);
-    for (const auto& r : h.reads) {
-      if (r.topic != e.topic || r.reader == e.owner || r.invoked < e.acked) continue;
-      if (r.completed >= e.end_invoked) continue;
-      const auto n = static_cast<std::size_t>(r.reader);
-      if (shows(r, e.id))
-        seen[n] = true;
-      else
-        lacked[n] = r.invoked;
-    }
-    for (std::size_t n = 0; n < seen.size(); ++n) {
-      if (!seen[n]) continue; // not read since then, or not settled
-      const auto after = lacked[n] < 0 ? 0 : lacked[n] - e.acked;
-      out.visible_after.push_back(after);
-      if (after > 0) ++out.stale;
-    }
-  }
 }
 
 } // namespace
@@ -154,19 +127,13 @@ verdict judge(const history& h, int nodes, int topics) {
     note_gone(h, r, rows[at]);
   }
   for (int n = 0; n < nodes; ++n) {
-    instant agreed = h.healed;
-    bool right = true;
     for (int t = 0; t < topics; ++t) {
       const auto at = row_of(n, t);
       if (!asked[at]) out.findings.push_back({finding::kind::unread, n, -1, t, 0, h.healed});
       out.findings.insert(out.findings.end(), rows[at].last_wrong.begin(),
                           rows[at].last_wrong.end());
-      right = right && rows[at].right_since;
-      if (right) agreed = std::max(agreed, *rows[at].right_since);
     }
-    if (right) out.agreed_after.push_back(agreed - h.healed);
   }
-  measure(h, nodes, out);
   return out;
 }
 

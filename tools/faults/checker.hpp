@@ -13,8 +13,7 @@
 //             requested, or shows an element whose end it acknowledged
 //   unread    a node answered no read after the healing
 //
-// Elements acknowledged after the healing are settled in the next cycle. Times are measured,
-// but no check depends on them.
+// Elements acknowledged after the healing are settled in the next cycle.
 //
 // Pure.
 #pragma once
@@ -38,13 +37,6 @@ struct finding {
 
 struct verdict {
   std::vector<finding> findings;
-  /// For each node that became right: the time from the healing to the completion of the first
-  /// read since which it is right.
-  std::vector<instant> agreed_after;
-  /// For each element acknowledged after the healing and each other node: the time from the
-  /// acknowledgement to the last read without it (0: there was none). Jepsen's "stable latency".
-  std::vector<instant> visible_after;
-  std::size_t stale = 0; ///< number of those above 0
 
   bool passed() const noexcept { return findings.empty(); }
 };

@@ -147,8 +147,6 @@ void cluster::link_changed(int n, int other, bool up) {
   auto& pair = between(n, other);
   if (up) {
     records_.link_back(n, other, now());
-    if (kept_shown(n, other) && pair.link_lost != never)
-      counts_.unlinked_ms.push_back(static_cast<double>(now() - pair.link_lost) / 1000);
     pair.link_lost = never;
   } else {
     records_.link_lost(n, other, now());

@@ -41,8 +41,6 @@ struct cluster_counts {
   std::uint64_t wrong_refs = 0;
   std::uint64_t deploys = 0;      ///< whose keys were tracked on another node in time
   std::uint64_t keys_watched = 0; ///< their keys, once for each observer without another fault
-  /// For each link around a cut: the time in ms that two nodes had no link before it.
-  std::vector<double> unlinked_ms;
   /// Replicas called down beside a cut, since a link around it took longer than link_grace.
   std::uint64_t late_links = 0;
 };

@@ -3,7 +3,6 @@
 #include "tools/faults/campaign.hpp"
 #include "tools/faults/certificates.hpp"
 #include "tools/faults/detection.hpp"
-#include "tools/faults/figures.hpp"
 #include "tools/faults/recording.hpp"
 
 #include <fmt/format.h>
@@ -67,22 +66,12 @@ void report(const arguments& a, const tally& sum, const cluster& c) {
              found("lost"), found("ghost"), found("flicker"),
              found("own missing") + found("own ghost"), found("absent"), found("unread"),
              n.wrong_refs);
-  auto line = [](const char* what, const percentiles& p) {
-    fmt::print("{}: p50 {:.0f}, p90 {:.0f}, p99 {:.0f}, max {:.0f} ms\n", what, p.p50, p.p90, p.p99,
-               p.max);
-  };
-  line("all nodes equal after healing", percentiles_of(sum.equal_ms));
-  if (!sum.slowest.empty()) fmt::print("the slowest: {}\n", sum.slowest);
-  line("acknowledged until visible elsewhere", percentiles_of(sum.visible_ms));
-  fmt::print("not visible at the first read: {} of {}\n", sum.stale, sum.visible_ms.size());
   fmt::print("replicas called down: {}, without a fault that explains it: {}\n", n.downs,
              n.unexpected_downs);
   for (const auto& x : n.unexpected) fmt::print("  {}\n", x);
-  if (!n.unlinked_ms.empty() || n.late_links > 0) {
-    line("without a link beside a cut", percentiles_of(n.unlinked_ms));
-    fmt::print("replicas hidden beside a cut since that took longer than link_grace: {}\n",
+  if (n.late_links > 0)
+    fmt::print("replicas hidden beside a cut, whose link was lost for longer than link_grace: {}\n",
                n.late_links);
-  }
   if (n.deploys > 0)
     fmt::print("deploys whose keys came back in time: {}; keys watched by all observers: {}\n",
                n.deploys, n.keys_watched);

@@ -30,7 +30,7 @@ std::size_t count(const verdict& v, kind what) {
 
 } // namespace
 
-TEST_CASE("checker: a correct history passes, and the time until agreement is measured") {
+TEST_CASE("checker: a correct history passes") {
   auto h = two_nodes();
   reads(h, 0, 110, {1});
   reads(h, 1, 120, {});
@@ -38,7 +38,6 @@ TEST_CASE("checker: a correct history passes, and the time until agreement is me
   reads(h, 1, 140, {1});
   const auto v = judge(h, 2, 1);
   CHECK(v.passed());
-  CHECK(v.agreed_after == std::vector<instant>{11, 31});
   CHECK_FALSE(agrees(h, h.reads[1]));
   CHECK(agrees(h, h.reads[2]));
 }
@@ -52,7 +51,6 @@ TEST_CASE("checker: an acknowledged element that a node never shows is lost") {
   CHECK(v.findings[0].what == kind::lost);
   CHECK(v.findings[0].reader == 1);
   CHECK(v.findings[0].id == 1);
-  CHECK(v.agreed_after == std::vector<instant>{11});
 }
 
 TEST_CASE("checker: an element that was shown and is gone at the end is lost") {
@@ -174,24 +172,6 @@ TEST_CASE("checker: a node that answers no read does not pass") {
   reads(h, 1, 90, {1}); // before the healing
   const auto v = judge(h, 2, 1);
   CHECK(count(v, kind::unread) == 1);
-}
-
-TEST_CASE("checker: visibility is from the acknowledgement to the last read that lacked it") {
-  auto h = two_nodes();
-  h.elements.push_back({3, 0, 0, 200, 210, never, never});
-  reads(h, 0, 110, {1});
-  reads(h, 1, 110, {1});
-  reads(h, 1, 220, {1});
-  reads(h, 1, 250, {1});
-  reads(h, 1, 280, {1, 3});
-  auto v = judge(h, 2, 1);
-  CHECK(v.passed());
-  CHECK(v.visible_after == std::vector<instant>{40});
-  CHECK(v.stale == 1);
-  h.reads.erase(h.reads.begin() + 2, h.reads.begin() + 4);
-  v = judge(h, 2, 1);
-  CHECK(v.visible_after == std::vector<instant>{0});
-  CHECK(v.stale == 0);
 }
 
 TEST_CASE("checker: all_equal requires that the last reads of all nodes have the same elements") {
