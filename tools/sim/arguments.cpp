@@ -77,7 +77,7 @@ std::string help_text() {
   s << std::left << described() << "\nFaults:\n";
   for (auto& f : all_faults()) s << "  " << std::setw(13) << f.name << ' ' << f.what << '\n';
   s << "\nBugs that can be built in:\n";
-  for (auto& c : all_canaries()) s << "  " << std::setw(13) << c.name << ' ' << c.text << '\n';
+  for (auto& c : canary_rows) s << "  " << std::setw(13) << c.name << ' ' << c.text << '\n';
   s << "\nExit code: 0 all passed, 1 a check failed, 2 bad arguments.\n";
   return s.str();
 }
@@ -106,10 +106,11 @@ arguments read(const po::variables_map& given) {
   }
   if (has("canary")) {
     const auto& name = given["canary"].as<std::string>();
-    const auto* row = find_canary(name);
-    if (!row) throw bad_argument("no bug is named '" + name + "': --help lists them");
+    const auto* row = std::ranges::find(canary_rows, name, &canary_row::name);
+    if (row == std::end(canary_rows))
+      throw bad_argument("no bug is named '" + name + "': --help lists them");
     a.canary = row->what;
-    a.mix.wall_time = row->wall_time;
+    a.mix.wall_time = a.canary == bug::wall_clock;
     a.mix_text += " --canary " + name;
   }
   if (a.tale && (!a.only.empty() || a.canaries || has("seeds")))

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <functional>
 #include <set>
+#include <span>
 #include <string>
 #include <thread>
 #include <vector>
@@ -38,7 +39,7 @@ finding hunt(const canary_row& c, const arguments& a, const std::set<std::string
   const with_canary in{c.what};
   finding f;
   auto m = a.mix;
-  m.wall_time = c.wall_time;
+  m.wall_time = c.what == bug::wall_clock;
   if (auto* s = find_story(c.name)) {
     f.has_story = true;
     f.by_story = violation_of([&] { s->tell(nullptr); });
@@ -71,7 +72,7 @@ std::set<std::string> failing_without(std::size_t n, const arguments& a) {
 } // namespace
 
 int show_canaries(const arguments& a) {
-  const auto all = all_canaries();
+  const auto all = std::span{canary_rows};
   std::fprintf(stderr, "%zu seeds without any bug\n", static_cast<std::size_t>(most_seeds));
   const auto bad = failing_without(most_seeds, a);
   std::vector<finding> found;

@@ -3,16 +3,14 @@
 
 #include "tools/sim/canary.hpp"
 
-#include <span>
 #include <string_view>
 
 namespace rollcall::sim {
 
 struct canary_row {
   std::string_view name;
-  bug what;               ///< none: `wall_time`
-  bool wall_time = false; ///< machines get the wall clock in place of the steady clock
-  std::string_view text;  ///< description of the bug
+  bug what;
+  std::string_view text; ///< description of the bug
 };
 
 /// Returns true if this program was built with the bugs.
@@ -22,7 +20,8 @@ constexpr bool canaries_alive = true;
 constexpr bool canaries_alive = false;
 #endif
 
-std::span<const canary_row> all_canaries();
-const canary_row* find_canary(std::string_view name);
+#define ROLLCALL_ROW(name, text) {#name, bug::name, text},
+inline constexpr canary_row canary_rows[] = {ROLLCALL_BUGS(ROLLCALL_ROW)};
+#undef ROLLCALL_ROW
 
 } // namespace rollcall::sim
