@@ -61,7 +61,7 @@ po::options_description described() {
   d.add_options()("ops", text(), "number of operations (default: random)");
   d.add_options()("story", text(), "one scenario, by the name of its rule");
   d.add_options()("canary", text(), "with this bug built in (with --seed, --seeds or --story)");
-  d.add_options()("canaries", "the number of seeds until each bug that can be built in is caught");
+  d.add_options()("canaries", "checks that each bug that can be built in is caught");
   d.add_options()("starts", "installations that start and restart instead (with --seed or --seeds)");
   d.add_options()("cuts", "partial partitions of the mesh instead (with --seed or --seeds)");
   d.add_options()("lines", "nodes that join over slow lines instead (with --seed or --seeds)");
