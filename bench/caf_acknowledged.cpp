@@ -1,11 +1,10 @@
-// track_acknowledged: tracks through a shard, each answered when readers see it, with 64
+// track_distinct: tracks through a shard, each answered when readers see it, with 64
 // requests under way, into a topic that grows from 0 to 100,000 and starts again.
 // echo_acknowledged: the same requests to an actor that only answers, which is the cost
 // of CAF. Both run in turns, batch by batch, so that other load on the machine affects
 // both. echo_detached: that actor has its own thread, as a shard has.
 //
-// One actor is tracked under all keys. track_distinct: the same with an actor, and so a monitor,
-// for each presence.
+// Each presence has its own actor, and so a monitor.
 #include "bench/ignores_diffs.hpp"
 #include "bench/population.hpp"
 #include "bench/rows.hpp"
@@ -153,8 +152,8 @@ private:
   echo_actor echo_server_;
 };
 
-void track_through(benchmark::State& state, std::size_t actors) {
-  arena both(actors);
+void track_distinct(benchmark::State& state) {
+  arena both(held_at_most);
   while (state.KeepRunningBatch(batch)) {
     both.track();
     state.PauseTiming();
@@ -164,9 +163,7 @@ void track_through(benchmark::State& state, std::size_t actors) {
   }
   state.SetItemsProcessed(state.iterations());
 }
-
-void track_acknowledged(benchmark::State& state) { track_through(state, 1); }
-BENCHMARK(track_acknowledged)->UseRealTime();
+BENCHMARK(track_distinct)->UseRealTime();
 
 void echo_through(benchmark::State& state, bool detached) {
   arena both(1, detached);
@@ -185,8 +182,5 @@ BENCHMARK(echo_acknowledged)->UseRealTime();
 
 void echo_detached(benchmark::State& state) { echo_through(state, true); }
 BENCHMARK(echo_detached)->UseRealTime();
-
-void track_distinct(benchmark::State& state) { track_through(state, held_at_most); }
-BENCHMARK(track_distinct)->UseRealTime();
 
 } // namespace

@@ -45,7 +45,6 @@ class Server {
 class Client {
   constructor(server) {
     this.changes = 0
-    this.onjoin = null
     this.phoenix = server.name === "rollcall"
     this.socket = new WebSocket(`ws://${server.http}${this.phoenix ? "/socket/websocket?vsn=2.0.0" : "/socket.io/?EIO=4&transport=websocket"}`, { perMessageDeflate: false })
     this.socket.on("message", data => this.heard(data.toString()))
@@ -71,9 +70,7 @@ class Client {
     }
   }
   diff({ joins, leaves }) {
-    const came = Object.keys(joins)
-    this.changes += came.length + Object.keys(leaves).length
-    if (this.onjoin) for (const key of came) this.onjoin(key)
+    this.changes += Object.keys(joins).length + Object.keys(leaves).length
   }
   join(room, key) {
     const meta = { name: key, status: "online" }
@@ -100,15 +97,6 @@ async function open(server, n) {
   return all
 }
 const row = x => console.log(JSON.stringify(x))
-const percentile = (sorted, p) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * p))]
-async function until(condition) {
-  const end = Date.now() + 120_000
-  while (!condition()) {
-    if (Date.now() > end) return false
-    await sleep(5)
-  }
-  return true
-}
 
 const benches = {
   // memory of an idle connection, then of one in a room of ten
@@ -145,28 +133,6 @@ const benches = {
     const delivered = all.reduce((sum, c) => sum + c.changes, 0) - from
     const used = server.cpu - cpu
     row({ bench: "churn", server: server.name, changes, delivered, cpu_s: +used.toFixed(2), cpu_us_per_delivered_change: +(used * 1e6 / delivered).toFixed(2) })
-    all.forEach(c => c.close())
-    await sleep(2000)
-  },
-  // one room of a thousand: time until all members have seen a join
-  async room(server) {
-    const all = await open(server, 1000)
-    all.forEach((c, i) => c.join("big", "k" + i))
-    await sleep(5000)
-    const times = []
-    for (let n = 0; n < 20; ++n) {
-      const [newcomer] = await open(server, 1)
-      let seen = 0
-      const key = "new" + n
-      const began = performance.now()
-      all.forEach(c => { c.onjoin = k => { if (k === key) { ++seen; times.push(performance.now() - began) } } })
-      newcomer.join("big", key)
-      await until(() => seen === all.length)
-      newcomer.close()
-      await sleep(300)
-    }
-    times.sort((a, b) => a - b)
-    row({ bench: "room", server: server.name, seen: times.length, p50_ms: +percentile(times, .5).toFixed(1), p99_ms: +percentile(times, .99).toFixed(1) })
     all.forEach(c => c.close())
     await sleep(2000)
   },

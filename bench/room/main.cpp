@@ -129,8 +129,7 @@ enum command : std::int32_t {
   whispers = 64,
   counts = 128,
   reads_page = 256,
-  follows_after_reply = 512,
-  follows_first = 1024
+  follows_after_reply = 512
 };
 
 /// How the sessions learn of the changes.
@@ -143,8 +142,7 @@ enum class feed : std::uint8_t {
 /// Counts what all sessions know. A presence weighs 1, and 2 once it has been updated.
 class crowd {
 public:
-  crowd(process& home, long size, long rooms, feed how = feed::follow)
-      : home_(home), size_(size), rooms_(rooms), how_(how) {}
+  crowd(process& home, long size, feed how = feed::follow) : home_(home), size_(size), how_(how) {}
 
   void tell(long number, std::int32_t what) {
     if (number == std::ssize(sessions_))
@@ -197,14 +195,13 @@ private:
     for (const auto& one : sessions_) compat::anon_send(one, entries);
   }
 
-  void start_following(caf::event_based_actor* self, const std::string& room) const {
-    if (how_ == feed::follow) follow(self, home_.lobby, on_topic(room));
-    if (how_ == feed::every) follow_every(self, home_.lobby, on_topic(room), 100ms);
+  void start_following(caf::event_based_actor* self) const {
+    if (how_ == feed::follow) follow(self, home_.lobby, on_topic("room"));
+    if (how_ == feed::every) follow_every(self, home_.lobby, on_topic("room"), 100ms);
   }
 
   caf::behavior session(caf::event_based_actor* self, long number) {
     const own_presence me{self, home_.lobby};
-    const auto room = rooms_ == 1 ? "room" : "room" + std::to_string(number % rooms_);
     const auto known = std::make_shared<long>(0);
     const auto add = [this, known](long more) {
       *known += more;
@@ -217,14 +214,13 @@ private:
             [add, known](const state_msg& state) { add(weigh(state.presences) - *known); },
             [](const std::string& /*chat*/) {},
             [=, this](std::int32_t what) {
-              if ((what & follows_first) != 0) start_following(self, room);
               if ((what & enters) != 0)
-                me.set(room, "user" + std::to_string(number), {{"seen", *known}});
-              if ((what & follows) != 0) start_following(self, room);
+                me.set("room", "user" + std::to_string(number), {{"seen", *known}});
+              if ((what & follows) != 0) start_following(self);
               if (what >= queries) call_once(self, number, what);
               if (what == subscribes)
                 compat::anon_send(home_.lobby.as_actor(),
-                                  subscribe_msg{self->ctrl(), selection::topic, room, 0, true});
+                                  subscribe_msg{self->ctrl(), selection::topic, "room", 0, true});
               if (what == stalls)
                 send_request(self, database_, what, caf::infinite).await([](bool) {});
             }};
@@ -237,7 +233,7 @@ private:
       send_request(self, home_.lobby, std::move(message), caf::infinite)
           .then(
               [this, self, what](const reply_of<Message>& /*reply*/) {
-                if ((what & follows_after_reply) != 0) start_following(self, "room");
+                if ((what & follows_after_reply) != 0) start_following(self);
                 --open_calls_;
               },
               [](const caf::error& why) { rates::fail(render(why)); });
@@ -263,7 +259,6 @@ private:
 
   process& home_;
   long size_;
-  long rooms_;
   feed how_;
   std::vector<presence> sent_; ///< What the sessions of `feed::read` know.
   std::atomic<long> weight_{0}, diffs_{0}, open_calls_{0}, last_entrant_{-1};
@@ -273,7 +268,7 @@ private:
 
 [[noreturn]] void miss_updates(process& home, long size, long on_peer, const std::string& work) {
   constexpr long users = 4000;
-  crowd all{home, size, 1};
+  crowd all{home, size};
   all.tell_all(work == "miss_subscribed" ? subscribes : follows);
   wait_until([&] { return std::cmp_equal(or_fail(home.lobby.stats())->subscriptions, size); });
   or_fail(home.lobby.track_many(home.owner, "room", keys("user", users)));
@@ -324,13 +319,11 @@ int main(int argc, char** argv) {
       {"whisper", enters | follows | whispers},
       {"count", enters | follows | counts},
       {"page", enters | follows | reads_page},
-      {"follow_first", follows_first | enters},
       {"count_first", enters | counts | follows_after_reply},
       {"update", enters},
       {"update_whisper", enters | whispers},
       {"refresh", 0},
       {"watch", 0},
-      {"small_rooms", 0},
       {"miss", 0},
       {"miss_staggered", 0},
       {"miss_subscribed", 0},
@@ -342,12 +335,12 @@ int main(int argc, char** argv) {
     rates::fail("the arguments are WORK SESSIONS ON_PEER [HOW]: see bench/README.md");
   const auto how = static_cast<feed>(named - feeds.begin());
   if (how != feed::follow && work.starts_with("miss")) rates::fail("this work takes no HOW");
-  if (how == feed::read && (work == "watch" || work == "small_rooms" || work == "deploy"))
+  if (how == feed::read && (work == "watch" || work == "deploy"))
     rates::fail("this work has no baseline that only reads");
   const auto size = std::strtol(argv[2], nullptr, 10);
   const auto on_peer = std::strtol(argv[3], nullptr, 10);
-  if (size <= 0 || size % 20 != 0 || on_peer < 0)
-    rates::fail("SESSIONS must be a positive multiple of 20, and ON_PEER must not be negative");
+  if (size <= 0 || on_peer < 0)
+    rates::fail("SESSIONS must be positive, and ON_PEER must not be negative");
 
   const auto& peer = rates::start_receiver([&](auto& shared) { run_peer(shared, on_peer); });
   const rates::arrivals* old = nullptr;
@@ -360,7 +353,7 @@ int main(int argc, char** argv) {
   if (work.starts_with("miss")) miss_updates(home, size, on_peer, work);
   if (work == "pages") read_pages(home, size);
 
-  crowd all{home, size, work == "small_rooms" ? size / 20 : 1, how};
+  crowd all{home, size, how};
   if (work.starts_with("update") || work == "refresh") {
     all.tell_all(enters);
     wait_until([&] { return std::cmp_equal(home.lobby.count("room"), size + on_peer); });
@@ -387,11 +380,6 @@ int main(int argc, char** argv) {
   } else if (work == "watch") {
     all.tell_all(follows);
     all.await_weight(on_peer);
-  } else if (work == "small_rooms") {
-    all.tell_all(enters | follows);
-    all.await_weight(20);
-    all.tell_all(enters);
-    all.await_weight(40);
   } else {
     // If all of `count_first` came at once, each follow would queue behind the last count.
     const auto burst = work == "count_first" ? 200ms : 0ms;
