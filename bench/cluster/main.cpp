@@ -46,8 +46,6 @@ int main(int argc, char** argv) {
   options.add_options()
     ("help", "this text")
     ("only", po::value(&only)->composing(), "one of delay, burst, late_join, crowd, quiet_crowd; any number of times")
-    ("burst", size(n.burst), "number of joins at once")
-    ("late", size(n.late), "number of presences for a late joiner")
     ("nodes", size(n.nodes), "number of nodes in the crowd")
     ("crowd-joins", size(n.crowd_joins), "number of single joins in the crowd to measure")
     ("crowd-seconds", size(n.crowd_seconds), "idle time of the crowd")
@@ -63,8 +61,6 @@ int main(int argc, char** argv) {
       std::cout << options;
       return 0;
     }
-    check("burst", n.burst, 1, 1'000'000);
-    check("late", n.late, 1, 1'000'000);
     check("delay-percent", n.delay_percent, 1, 1000);
     check("nodes", n.nodes, 4, 1'000);
     check("crowd-joins", n.crowd_joins, 1, 10'000);

@@ -99,17 +99,16 @@ async function open(server, n) {
 const row = x => console.log(JSON.stringify(x))
 
 const benches = {
-  // memory of an idle connection, then of one in a room of ten
+  // memory of an idle connection in a room of ten
   async idle(server) {
     await (await open(server, 200)).forEach(c => c.close()) // warm
     await sleep(1000)
     const before = server.memory
     const all = await open(server, connections)
     await sleep(2000)
-    const idle = server.memory
     all.forEach((c, i) => c.join("room:" + Math.floor(i / 10), "k" + i))
     await sleep(5000)
-    row({ bench: "idle", server: server.name, connections, kib_per_connection: +((idle - before) / connections).toFixed(2), kib_per_connection_in_a_room: +((server.memory - before) / connections).toFixed(2) })
+    row({ bench: "idle", server: server.name, connections, kib_per_connection_in_a_room: +((server.memory - before) / connections).toFixed(2) })
     all.forEach(c => c.close())
     await sleep(2000)
   },
