@@ -61,18 +61,13 @@ po::options_description described() {
   d.add_options()("ops", text(), "number of operations (default: random)");
   d.add_options()("story", text(), "one scenario, by the name of its rule");
   d.add_options()("canary", text(), "with this bug built in (with --seed, --seeds or --story)");
-  d.add_options()("canaries", "the number of seeds until each bug that can be built in is caught");
+  d.add_options()("canaries", "checks that each bug that can be built in is caught");
   d.add_options()("starts", "installations that start and restart instead (with --seed or --seeds)");
   d.add_options()("cuts", "partial partitions of the mesh instead (with --seed or --seeds)");
   d.add_options()("lines", "nodes that join over slow lines instead (with --seed or --seeds)");
   d.add_options()("keys", "claims and requests to keys instead (with --seed or --seeds)");
   d.add_options()("loads", "steady loads with costly work instead (with --seed or --seeds)");
-  d.add_options()("scale", text(),
-                  "number of nodes (2 to 1000), for ten virtual minutes; prints a line of JSON");
-  d.add_options()(
-      "mesh-scale", text(),
-      "number of nodes (2 to 1000) that find each other from one seed, and again after a cut; "
-      "prints a line of JSON");
+  d.add_options()("scale", text(), "number of nodes (2 to 1000), for ten virtual minutes");
   d.add_options()("faults", text(), "all, none, or names separated by commas (default all)");
   return d;
 }
@@ -82,7 +77,7 @@ std::string help_text() {
   s << std::left << described() << "\nFaults:\n";
   for (auto& f : all_faults()) s << "  " << std::setw(13) << f.name << ' ' << f.what << '\n';
   s << "\nBugs that can be built in:\n";
-  for (auto& c : all_canaries()) s << "  " << std::setw(13) << c.name << ' ' << c.text << '\n';
+  for (auto& c : canary_rows) s << "  " << std::setw(13) << c.name << ' ' << c.text << '\n';
   s << "\nExit code: 0 all passed, 1 a check failed, 2 bad arguments.\n";
   return s.str();
 }
@@ -111,10 +106,11 @@ arguments read(const po::variables_map& given) {
   }
   if (has("canary")) {
     const auto& name = given["canary"].as<std::string>();
-    const auto* row = find_canary(name);
-    if (!row) throw bad_argument("no bug is named '" + name + "': --help lists them");
+    const auto* row = std::ranges::find(canary_rows, name, &canary_row::name);
+    if (row == std::end(canary_rows))
+      throw bad_argument("no bug is named '" + name + "': --help lists them");
     a.canary = row->what;
-    a.mix.wall_time = row->wall_time;
+    a.mix.wall_time = a.canary == bug::wall_clock;
     a.mix_text += " --canary " + name;
   }
   if (a.tale && (!a.only.empty() || a.canaries || has("seeds")))
@@ -141,15 +137,11 @@ arguments read(const po::variables_map& given) {
   if (has("replicas")) a.mix.nodes = static_cast<int>(number(given, "replicas", 2, 9));
   if (has("shards")) a.mix.shards = static_cast<int>(number(given, "shards", 1, 3));
   if (has("ops")) a.mix.ops = static_cast<int>(number(given, "ops", 0, 1'000'000));
-  const auto scale = [&](const char* name) {
-    if (!has(name)) return std::size_t{0};
+  if (has("scale")) {
     if (a.canaries || has("canary") || a.tale || a.verbose || has("seeds") || a.only.size() > 1)
-      throw bad_argument("give --" + std::string{name}
-                         + " alone, or with one --seed and --threads");
-    return static_cast<std::size_t>(number(given, name, least_scale, most_scale));
-  };
-  a.scale = scale("scale");
-  a.mesh_scale = scale("mesh-scale");
+      throw bad_argument("give --scale alone, or with one --seed");
+    a.scale = static_cast<std::size_t>(number(given, "scale", least_scale, most_scale));
+  }
   std::string unknown;
   if (!parse_faults(has("faults") ? given["faults"].as<std::string>() : "all", a.mix.faults,
                     unknown))
