@@ -25,8 +25,7 @@ struct shard_memory {
                  return home.shards().progress(other);
                }),
         recorder(home.options().limits, home.journal()),
-        leases((home.node() ? home.node()->link_timeout : link_timeouts{}.silence)
-               + home.options().link_grace.value_or(home.options().effective_down_period())) {}
+        leases(grace_after_freeze(home.options(), home.node().get())) {}
 
   const std::shared_ptr<peer_input> input;
   /// Keeps its state machine, unless the shard has died within a step. Then the own presences are

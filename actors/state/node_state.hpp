@@ -97,6 +97,14 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   void end(const problem& failure = {});
 };
 
+namespace actors {
+/// Returns how long a lease that has expired during a freeze still lasts. `node` may be null.
+inline millis grace_after_freeze(const tracker_options& x, const node_state* node) {
+  return (node != nullptr ? node->link_timeout : link_timeouts{}.silence)
+         + x.link_grace.value_or(x.effective_down_period());
+}
+} // namespace actors
+
 /// The nodes of this process, one for each actor system.
 namespace actors::nodes {
 /// Returns false if the system has a node that has not ended.

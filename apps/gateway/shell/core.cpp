@@ -38,13 +38,6 @@ std::string name_of_ban_file(const core& c) {
   return ban_file::name_of(name, address.ends_with(":0") ? address + " " + c.tracker.name() : address);
 }
 
-/// It equals that of the tracker's shards.
-millis grace_after_freeze(const core& c) {
-  const auto& of_tracker = c.tracker.options();
-  return (c.cluster ? actors::access::state_of(c.cluster)->link_timeout : link_timeouts{}.silence)
-         + of_tracker.link_grace.value_or(of_tracker.effective_down_period());
-}
-
 } // namespace
 
 core::core(gateway_options o, rollcall::tracker t, cluster_node c)
@@ -57,7 +50,9 @@ core::core(gateway_options o, rollcall::tracker t, cluster_node c)
       callers(options, [this](const task& x) { return call_handler("authorize", x); }),
       disk_(find_state_directory(options.state_directory), name_of_ban_file(*this), remote_post()) {
   callers.warn = [this](const std::string& text) { warn_once(text); };
-  leases->set_grace_after_freeze(grace_after_freeze(*this));
+  const auto& node = rollcall::actors::access::state_of(cluster);
+  leases->set_grace_after_freeze(
+      rollcall::actors::grace_after_freeze(tracker.options(), node.get()));
 }
 
 core::~core() {
