@@ -71,12 +71,12 @@ problem core::restore_bans() {
                                   + "): correct that, or remove the file to start without them"};
   };
   std::error_code error;
-  if (!std::filesystem::exists(path, error)) {
-    if (error && !options.state_directory.empty()) return unreadable(error.message());
+  if (!std::filesystem::exists(std::filesystem::status(path, error))) {
+    if (error == std::errc::no_such_file_or_directory) return {};
+    if (!options.state_directory.empty()) return unreadable(error.message());
     // The default directory may be another user's, and most gateways never ban anybody.
-    if (error)
-      warn("no bans can be restored from " + path + ": " + error.message()
-           + ": give --state-directory a directory that the gateway can write to");
+    warn("no bans can be restored from " + path + ": " + error.message()
+         + ": give --state-directory a directory that the gateway can write to");
     return {};
   }
   std::ifstream file{path};

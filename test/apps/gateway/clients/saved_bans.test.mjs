@@ -80,6 +80,9 @@ test("a gateway does not start if it cannot look into the directory that it was 
   const start = await restartable(t)
   symlinkSync(start.directory, start.directory)
   await assert.rejects(start(), /cannot be read/)
+  rmSync(start.directory)
+  writeFileSync(start.directory, "")
+  await assert.rejects(start(), /cannot be read \(Not a directory\)/)
 })
 
 test("a starting gateway renews the lease of a user whose ban was lifted while it was down", async t => {
