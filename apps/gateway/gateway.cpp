@@ -366,6 +366,7 @@ struct server::impl {
       pause.cancel();
       sweeper.cancel();
       shared.retire(shared.tracker.draining());
+      shared.banning.store().retry();
       const auto now = shared.real_now(); // This notices a freeze.
       const stop_sequence steps{now, shared.options.answer_timeout, process_clock::frozen_time()};
       shared.handlers.set_deadline(steps.answer_deadline() - process_clock::frozen_time());

@@ -30,6 +30,11 @@ void ban_store::await(receiver done) {
   write(); // An earlier write may have failed.
 }
 
+void ban_store::retry() {
+  if (error_ != disk_hangs) error_.clear();
+  write();
+}
+
 void ban_store::abandon() {
   if (is_saving()) report("the gateway has stopped before the disk has responded");
   notify(instant::max());

@@ -31,6 +31,8 @@ public:
   void await(receiver);
   /// Returns true while some change is on its way to a disk that works.
   bool is_saving() const noexcept { return error_.empty() && saved_ < context_.bans.revision(); }
+  /// Repeats a failed write now, and counts the disk as working until that write fails too.
+  void retry();
   /// Stops waiting for the disk, because the gateway exits now.
   void abandon();
 

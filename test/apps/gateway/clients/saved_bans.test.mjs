@@ -123,6 +123,15 @@ test("a ban that cannot be saved holds, and is saved once the directory works", 
   assert.equal(await banned(await start()), "ada,bob,eve")
 })
 
+test("a gateway that stops repeats a write that has failed", async t => {
+  const start = await restartable(t), a = await start()
+  writeFileSync(start.directory, "")
+  for (const key of ["ada", "bob"]) assert.deepEqual(await ban(a, key), { unsaved: true })
+  rmSync(start.directory)
+  await a.kill("SIGTERM")
+  assert.equal(await banned(await start()), "ada,bob")
+})
+
 test("a file that does not fit on the disk leaves no part behind", async t => {
   const start = await restartable(t), a = await start()
   execFileSync("prlimit", [`--pid=${a.child.pid}`, "--fsize=10"])
