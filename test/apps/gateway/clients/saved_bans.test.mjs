@@ -80,6 +80,9 @@ test("a gateway does not start if it cannot look into the directory that it was 
   const start = await restartable(t)
   symlinkSync(start.directory, start.directory)
   await assert.rejects(start(), /cannot be read/)
+  rmSync(start.directory)
+  writeFileSync(start.directory, "")
+  await assert.rejects(start(), /cannot be read \(Not a directory\)/)
 })
 
 test("a starting gateway renews the lease of a user whose ban was lifted while it was down", async t => {
@@ -118,6 +121,15 @@ test("a ban that cannot be saved holds, and is saved once the directory works", 
   assert.deepEqual(await ban(a, "eve"), {})
   await a.kill()
   assert.equal(await banned(await start()), "ada,bob,eve")
+})
+
+test("a gateway that stops repeats a write that has failed", async t => {
+  const start = await restartable(t), a = await start()
+  writeFileSync(start.directory, "")
+  for (const key of ["ada", "bob"]) assert.deepEqual(await ban(a, key), { unsaved: true })
+  rmSync(start.directory)
+  await a.kill("SIGTERM")
+  assert.equal(await banned(await start()), "ada,bob")
 })
 
 test("a file that does not fit on the disk leaves no part behind", async t => {
