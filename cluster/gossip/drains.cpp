@@ -69,9 +69,10 @@ void drains::hear_of_drain(peer& p, const frame& f) {
   const auto until = ctx_.now + std::min<instant>(*f.drain, ctx_.opt.permdown_period);
   if (!life.lease) known_drains_.note_drain(life);
   life.lease = life.lease ? std::min(*life.lease, until) : until;
-  // Wall clocks may differ, so they count only if the frame may have waited during a freeze.
+  // Wall clocks may differ, so they count only for the time that the frame may have waited.
   const auto sent = ctx_.now < backlog_read_at_ && f.deltas.empty() ? f.oldest_change_ms : 0;
-  const instant age{sent != 0 && sent < ctx_.wall_ms() ? ctx_.wall_ms() - sent : 0};
+  const instant stamp_age{sent != 0 && sent < ctx_.wall_ms() ? ctx_.wall_ms() - sent : 0};
+  const auto age = std::min(stamp_age, last_freeze_);
   life.real_lease = std::min(life.real_lease, until + ctx_.frozen_time - age);
   if (age != instant{0}) shorten(*life.lease, life.real_lease);
   if (life.lease_over) return;
@@ -188,7 +189,8 @@ void drains::forget_lingering_of(std::string_view name) {
 // -- freezes ------------------------------------------------------------------
 
 void drains::notice_freezes() {
-  if (std::exchange(known_frozen_time_, ctx_.frozen_time) == ctx_.frozen_time) return;
+  if (known_frozen_time_ == ctx_.frozen_time) return;
+  last_freeze_ = ctx_.frozen_time - std::exchange(known_frozen_time_, ctx_.frozen_time);
   backlog_read_at_ = ctx_.now + instant{1000}; // Reading full socket buffers takes far less.
   if (drain_) shorten(*drain_, real_drain_);
   for (auto& [name, p] : ctx_.peers)

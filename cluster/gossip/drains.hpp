@@ -66,6 +66,7 @@ private:
   std::vector<ended_life> lingering_;      ///< over, and still shown
   instant real_drain_ = instant::max();    ///< It is `drain_` in real time.
   instant known_frozen_time_{0};
+  instant last_freeze_{0};
   instant backlog_read_at_{0}; ///< Until then, a frame may have waited during a freeze.
 };
 

@@ -109,6 +109,19 @@ TEST_CASE("a drain that begins right after a freeze of all nodes lasts for its w
   CHECK(net.a.count("room") == 1);
 }
 
+TEST_CASE("a short freeze does not end the drain of a peer whose clock is behind") {
+  fixture::two_nodes net{tracker_options{}};
+  REQUIRE(net.b.track_lease("room", "ada", {}, 2h));
+  net.skew("b", -5min);
+  net.advance(2s);
+  REQUIRE(net.b.drain(60s));
+  net.pause("a");
+  net.advance(2s);
+  net.resume("a");
+  net.advance(55s);
+  CHECK(net.a.count("room") == 1);
+}
+
 TEST_CASE("a drain that outlasts a freeze ends on time") {
   fixture::two_nodes net{tracker_options{}};
   REQUIRE(net.b.track_lease("room", "ada", {}, 2h));
