@@ -5,6 +5,7 @@
 // `not_delivered` for a limit that passes by itself.
 #pragma once
 
+#include "cluster/runtime/caf_actors.hpp"
 #include "rollcall/error.hpp"
 
 #include <cstdint>
