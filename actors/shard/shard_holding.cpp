@@ -54,6 +54,24 @@ bool shard::hold_exit(std::uint64_t actor) {
   return true;
 }
 
+/// A follower starts after its actor's held calls, and before the later ones. The others start as
+/// soon as the tracker is ready, before any call is released.
+void shard::hold_first_diff(subscriber& follower) {
+  held_calls::call start{held_calls::kind::ordered, follower.who.id()};
+  if (follower.what == selection::topic) start.topic = follower.text;
+  if (!held_.must_wait(start)) return;
+  start.blocks_sender = true; // No call waits for it.
+  start.resume = [this, key = follower.id](held_calls::verdict result) {
+    auto* const who = memory_->subscriptions.find(key);
+    if (who == nullptr || result == held_calls::verdict::abandon) return;
+    batch_.end();
+    who->held.reset();
+    static_cast<void>(handle(activate_subscription{key}));
+  };
+  follower.held.emplace();
+  hold(std::move(start));
+}
+
 /// With `millis::max()`, it ends all waits.
 void shard::release_held(cluster::instant now) {
   if (held_.empty()) return;

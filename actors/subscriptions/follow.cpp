@@ -37,8 +37,12 @@ public:
   void subscribe(const selector& topics) {
     const auto home = dependents_->running_tracker();
     if (!home) return;
-    home->start()->wait([me = shared_from_this(), topics](const caf::error& /*failure*/) {
+    const auto begin = [me = shared_from_this(), topics](const caf::error& /*failure*/) {
       me->subscribe_now(topics);
+    };
+    // It keeps its place among the actor's calls, unless the gate is full.
+    home->start()->hold([gate = home->start(), begin](const caf::error& failure) {
+      failure ? gate->wait(begin) : begin({});
     });
   }
 

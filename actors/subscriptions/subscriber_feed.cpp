@@ -23,7 +23,10 @@ void subscriber_feed::open(const crdt::presence_table& table) {
   table_ = &table;
   for (const auto id : subscriptions_.ids()) {
     auto& to = *subscriptions_.find(id);
-    if (to.is_follower()) continue;
+    if (to.is_follower()) {
+      to.held.reset(); // The calls before it have ended with the previous incarnation.
+      continue;
+    }
     to.credit = {};
     to.later.clear();
     if (to.held) to.held->clear();
@@ -46,7 +49,7 @@ bool subscriber_feed::settle(std::uint64_t subscription) {
   std::unique_lock lock{to->claim->confirming};
   const auto state = to->claim->state.load();
   lock.unlock();
-  if (state == subscription_claim::status::confirmed && to->held) {
+  if (state == subscription_claim::status::confirmed && to->held && !to->is_follower()) {
     if (const auto receiver = cluster::held_actor::of(to->who))
       for (auto& [number, message] : *to->held)
         compat::numbered_request(self_, receiver, number, std::move(message));

@@ -99,7 +99,8 @@ struct subscriber {
   subscriber_credit credit;
   std::vector<std::shared_ptr<const diff>> later; ///< diffs that wait behind a state being copied
   std::shared_ptr<const subscription_claim> claim{};
-  /// Until the claim is confirmed: the numbered requests that are held back.
+  /// Until the claim is confirmed: the numbered requests that are held back. A follower has none,
+  /// but does not start while this is set.
   std::optional<std::vector<std::pair<std::uint64_t, caf::message>>> held{};
   /// Its next state also has these, because their leaves will follow that state.
   std::vector<presence> unlisted{};

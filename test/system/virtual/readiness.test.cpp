@@ -126,6 +126,37 @@ TEST_CASE_METHOD(newcomer, "an actor's call of a function does not overtake its 
   CHECK(lobby.count("room") == 1);
 }
 
+TEST_CASE_METHOD(newcomer, "a first diff comes between its actor's earlier and later calls") {
+  GENERATE(false, true) ? start_first() : start();
+  const bool is_starting = GENERATE(false, true);
+  // On a ready tracker, a follower of several shards starts only when all of them have taken it.
+  const auto topics = !is_starting && GENERATE(false, true) ? on_all() : on_topic("room");
+  options.name = "late";
+  spawn("a", [&](actor* self) -> caf::behavior {
+    auto handle = lobby.as_actor();
+    if (is_starting) handle = self->system().spawn<tracker_impl>(options);
+    const auto count = [&] {
+      send_request(self, handle, count_msg{"room"}).then([this](const count_reply& /*reply*/) {
+        told.emplace_back("count");
+      });
+    };
+    const own_presence me{self, handle};
+    count();
+    me.set("room", "ada");
+    follow(self, handle, topics);
+    count();
+    return {[this, me, handle](const diff_msg& first) {
+      if (first.shard != lobby.shard_of("room")) return;
+      told.emplace_back("diff");
+      for (const auto& topic : *first.changes)
+        for (const auto& one : topic.joins)
+          if (one.key == "ada") told.push_back(one.key);
+    }};
+  });
+  net.advance(6s);
+  CHECK(told == strings{"count", "diff", "ada", "count"});
+}
+
 TEST_CASE_METHOD(newcomer, "a node without seeds waits for nothing") {
   change = [](cluster_options& given) { given.seeds.clear(); };
   start_first();
