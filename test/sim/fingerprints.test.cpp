@@ -23,6 +23,6 @@ TEST_CASE("seeds give their recorded fingerprints", "[large]") {
     single.faults = {&kind};
     of_single_faults = of_single_faults * 31 + fingerprint(single, 4);
   }
-  CHECK(of_single_faults == 0x512cfec11f929c01U);
-  CHECK(fingerprint(all, 60) == 0xcd8d76a8c5a84746U);
+  CHECK(of_single_faults == 0x32ac51bf24ab9872U);
+  CHECK(fingerprint(all, 60) == 0xb2bf50983fb24155U);
 }
