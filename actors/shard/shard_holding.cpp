@@ -57,6 +57,7 @@ bool shard::hold_exit(std::uint64_t actor) {
 /// A follower starts after its actor's held calls, and before the later ones. The others start as
 /// soon as the tracker is ready, before any call is released.
 void shard::hold_first_diff(subscriber& follower) {
+  if (held_.empty()) return;
   held_calls::call start{held_calls::kind::ordered, follower.who.id()};
   if (follower.what == selection::topic) start.topic = follower.text;
   if (!held_.must_wait(start)) return;
