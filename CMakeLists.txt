@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(rollcall VERSION 0.17.0 LANGUAGES CXX
+project(rollcall VERSION 1.0.0 LANGUAGES CXX
         DESCRIPTION "Distributed presence tracking for the C++ Actor Framework")
 
 if(POLICY CMP0167)

@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
 project(hello LANGUAGES CXX)
-find_package(rollcall 0.17 REQUIRED)
+find_package(rollcall 1.0 REQUIRED)
 add_executable(hello hello.cpp)
 target_link_libraries(hello PRIVATE rollcall::rollcall)
