@@ -35,7 +35,7 @@ public:
           std::make_shared<call_result<void>>([left, resume](const expected<void>& /*result*/) {
             if (--*left == 0) resume();
           });
-      send_after_start(*home, i, make_shard_call(*home, await_answers_msg{self_.id()}, result));
+      send_after_start(*home, i, make_shard_call({}, await_answers_msg{self_.id()}, result));
     }
   }
 

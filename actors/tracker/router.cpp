@@ -66,8 +66,7 @@ std::shared_ptr<call_result<Reply>> tracker_request::result_for(reply_to<Reply> 
 
 template <class Reply, class Message>
 void tracker_request::ask(std::size_t shard, Message message, reply_to<Reply> reply) const {
-  auto operation =
-      make_shard_call(*home_, std::move(message), result_for(std::move(reply)), sender().actor);
+  auto operation = make_shard_call(origin_, std::move(message), result_for(std::move(reply)));
   if (only_handle_)
     call_shard(only_handle_, std::move(operation));
   else

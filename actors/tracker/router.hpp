@@ -18,10 +18,13 @@ namespace rollcall::actors {
 /// A request that concerns several shards, or the tracker as a whole.
 class tracker_request {
 public:
-  /// `sender` is null for a function call.
+  /// `sender` is null for a function call. Requires the caller's thread, even if the request is
+  /// routed later.
   explicit tracker_request(std::shared_ptr<tracker_state> shards,
                            caf::strong_actor_ptr sender = nullptr)
-      : home_(std::move(shards)), sender_(std::move(sender)) {}
+      : home_(std::move(shards)),
+        sender_(std::move(sender)),
+        origin_(origin_of_call(*home_, sender_ ? sender_->id() : 0)) {}
   /// For a request that was sent to one shard's own handle.
   void confine_to(std::size_t number, inner_shard handle) {
     only_shard_ = number;
@@ -52,7 +55,7 @@ private:
   void ask(std::size_t shard, Message, reply_to<Reply>) const;
   template <class Message, class Reply>
   void ask_all(const Message&, const reply_to<Reply>&, std::optional<std::size_t> only = {}) const;
-  caller sender() const { return {{}, sender_ ? sender_->id() : 0}; }
+  caller sender() const { return {{}, origin_.sender}; }
   void decide(subscription_claim&, const expected<void>& taken,
               const reply_to<subscribe_reply>&) const;
   void await_first_states(const reply_to<void>&) const;
@@ -60,6 +63,7 @@ private:
 
   std::shared_ptr<tracker_state> home_;
   cluster::held_actor sender_;
+  call_origin origin_;
   std::optional<std::size_t> only_shard_;
   inner_shard only_handle_;
 };

@@ -2,6 +2,13 @@
 
 namespace rollcall::actors {
 
+call_origin origin_of_call(const tracker_state& home, std::uint64_t sender) {
+  // Only a starting shard holds calls. After the tracker's end, the system may be gone.
+  const bool needs_author =
+      sender == 0 && known_stage(home) == held_calls::stage::starting && home.ended() == errc::none;
+  return {sender, needs_author ? home.system().logger().thread_local_aid() : 0};
+}
+
 void call_shard(const inner_shard& receiver, shard_call operation) {
   if (operation.try_answer && receiver) {
     auto& self = dynamic_cast<shard&>(*caf::actor_cast<caf::abstract_actor*>(receiver));

@@ -21,17 +21,21 @@ struct shard_call {
   std::function<bool(idle_queries&)> try_answer{};
 };
 
+/// Who has made a call. See `held_calls::call`.
+struct call_origin {
+  std::uint64_t sender = 0;
+  std::uint64_t author = 0;
+};
+
+/// Requires the caller's thread, since the author is the actor that is running in it.
+call_origin origin_of_call(const tracker_state&, std::uint64_t sender = 0);
+
 /// Returns a call that sets `result`. If the shard dies with the call in its mailbox, the result is
 /// `timed_out`: as after a timeout, the caller cannot know whether the operation took place. A
 /// track counts as any other change, since its reply cannot wait for a batch of tracks.
 template <class Reply, class Message>
-shard_call make_shard_call(const tracker_state& home, Message&& operation,
-                           const std::shared_ptr<call_result<Reply>>& result,
-                           std::uint64_t sender = 0) {
-  // Only a starting shard holds calls. After the tracker's end, the system may be gone.
-  const bool needs_author =
-      sender == 0 && known_stage(home) == held_calls::stage::starting && home.ended() == errc::none;
-  const auto author = needs_author ? home.system().logger().thread_local_aid() : 0;
+shard_call make_shard_call(call_origin from, Message&& operation,
+                           const std::shared_ptr<call_result<Reply>>& result) {
   constexpr auto row = row_of<std::remove_cvref_t<Message>>;
   std::function<bool(idle_queries&)> try_answer;
   if constexpr (idle_query<std::remove_cvref_t<Message>>)
@@ -41,9 +45,9 @@ shard_call make_shard_call(const tracker_state& home, Message&& operation,
   return {[message = std::forward<Message>(operation),
            caller = thread_caller<Reply>{{result, errc::timed_out},
                                          row.is_ask ? steady_now() : millis{0},
-                                         sender,
+                                         from.sender,
                                          false,
-                                         author}](const expected<shard*>& receiver) {
+                                         from.author}](const expected<shard*>& receiver) {
             auto& progress = caller.receipt.result();
             if (!receiver) return progress.fail(receiver.error());
             if (!progress.begins()) return;

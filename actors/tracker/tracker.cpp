@@ -139,7 +139,7 @@ template <class Reply, class Message>
 void route_call(tracker_state& where, Message& x, const std::shared_ptr<call_result<Reply>>& result) {
   if constexpr (detail::names_one_shard<Message>) {
     const auto number = named_shard(where, detail::shard_key(x));
-    send_after_start(where, number, make_shard_call(where, std::move(x), result));
+    send_after_start(where, number, make_shard_call(origin_of_call(where), std::move(x), result));
   } else {
     cluster::held_actor held; // It outlives the handle in the message.
     if constexpr (std::is_same_v<Message, subscribe_msg>) held = x.who;
@@ -180,7 +180,7 @@ expected<Reply> ask_by(const tracker& t, Send send, bool needs_own_shard = false
 template <class Reply, class Message>
 expected<Reply> ask_shard(const tracker& t, std::size_t number, Message x) {
   return ask_by<Reply>(t, [&](tracker_state& to, const auto& result) {
-    send_after_start(to, number, make_shard_call(to, std::move(x), result));
+    send_after_start(to, number, make_shard_call(origin_of_call(to), std::move(x), result));
   });
 }
 

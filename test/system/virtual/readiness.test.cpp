@@ -72,9 +72,12 @@ struct newcomer {
   millis started_at{0};
   tracker_options options{.name = "lobby", .pool_size = 2};
   std::function<void(cluster_options&)> change;
+  std::function<void(caf::actor_system&, const node_actor&)> at_start;
   testing::cluster net{1, 3, [this](caf::actor_system& system, cluster_options given) {
                          if (change) change(given);
-                         system.spawn<tracker_impl>(options, system.spawn<node_impl>(given));
+                         const auto node = system.spawn<node_impl>(given);
+                         system.spawn<tracker_impl>(options, node);
+                         if (at_start) at_start(system, node);
                        }};
   tracker lobby;
 };
@@ -155,6 +158,26 @@ TEST_CASE_METHOD(newcomer, "a first diff comes between its actor's earlier and l
   });
   net.advance(6s);
   CHECK(told == strings{"count", "diff", "ada", "count"});
+}
+
+TEST_CASE_METHOD(newcomer, "a call to all shards keeps its place while it waits for their start") {
+  tracker late;
+  const auto user = [&](actor* self, const node_actor& node) -> caf::behavior {
+    late = *find_tracker(self->spawn<tracker_impl>(tracker_options{.name = "late"}, node));
+    send_request(self, late, count_msg{"room"}).then([](const count_reply& /*held*/) {});
+    send_request(self, late, track_msg{self->address(), "room", "ada"})
+        .then([this](const track_reply& /*held*/) { told.emplace_back("tracked"); });
+    CHECK(late.async(untrack_actor_msg{self->address()}, [](const auto& /*reply*/) {}));
+    return {[](int /*nothing*/) {}};
+  };
+  at_start = [&](caf::actor_system& system, const node_actor& node) {
+    const auto ada = system.spawn(user, node);
+    system.registry().put(ada.id(), ada);
+  };
+  start_first();
+  net.advance(6s);
+  CHECK(told == strings{"tracked"});
+  CHECK(late.count("room") == 0);
 }
 
 TEST_CASE_METHOD(newcomer, "a node without seeds waits for nothing") {
