@@ -658,6 +658,11 @@ void connection_queue::push(std::unique_ptr<tcp_connection> x) {
     connections_.pop_back(); // the pipe is full: CAF has not taken connections for long
 }
 
+void connection_queue::clear() {
+  const std::lock_guard lock{mutex_};
+  connections_.clear();
+}
+
 int connection_queue::next() noexcept {
   const std::lock_guard lock{mutex_};
   return connections_.empty() ? -1 : connections_.front()->fd;

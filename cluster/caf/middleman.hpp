@@ -74,6 +74,7 @@ public:
 
   bool ok() const noexcept { return ends_[0] >= 0; }
   void push(std::unique_ptr<tcp_connection>);
+  void clear(); ///< Closes the connections that CAF has not taken.
 
   // For CAF's thread.
   int take_readable_end() noexcept; ///< a duplicate, which the caller closes

@@ -37,6 +37,7 @@ public:
   void close() override {
     dialer_.close();
     gate_->close();
+    queue_->clear(); // CAF stops accepting now, and the stop would wait for these in vain.
   }
 
   void dial(address where, dial_how how, dial_purpose purpose,

@@ -9,6 +9,10 @@
 #include "test/cluster/caf/raw.hpp"
 #include "test/eventually.hpp"
 
+#include <caf/io/middleman.hpp>
+#include <caf/io/network/multiplexer.hpp>
+
+#include <future>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -82,6 +86,30 @@ TEST_CASE("a connection that sends a valid preamble and nothing after it is drop
   const auto answer = half.all_from_there();
   CHECK(answer.substr(0, 8) == "ROLLCALL");
   CHECK(a.wait_refusal(errc::unreachable, "sent nothing"));
+}
+
+TEST_CASE("a stop closes a connection that CAF has not taken yet, and does not wait for it") {
+  const auto has_waited = std::make_shared<std::atomic<bool>>();
+  node a{"a", {}, [&](endpoint_config& c) {
+           c.timeouts.handshake = 10min;
+           c.slow_end = [has_waited](const std::string&) { *has_waited = true; };
+         }};
+  std::promise<void> unblock;
+  const auto is_blocked = std::make_shared<std::atomic<bool>>();
+  a.system().middleman().backend().post([is_blocked, until = unblock.get_future().share()] {
+    *is_blocked = true;
+    until.wait();
+  });
+  REQUIRE(eventually([&] { return is_blocked->load(); }));
+  const raw_tcp late{a.address()};
+  late.send(encode(stranger()));
+  const raw_tcp wrong{a.address()}; // The gate refuses it after it has admitted the other one.
+  wrong.send(std::string(100, 'x'));
+  CHECK(a.wait_refusal(errc::bad_frame, "does not answer like"));
+  compat::anon_send(a.endpoint(), stop_endpoint{});
+  CHECK(late.all_from_there() != "did not close");
+  CHECK_FALSE(*has_waited);
+  unblock.set_value();
 }
 
 TEST_CASE("the number of unfinished connections is limited: the oldest is dropped") {
