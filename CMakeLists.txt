@@ -1,9 +1,10 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(rollcall VERSION 1.0.0 LANGUAGES CXX
         DESCRIPTION "Distributed presence tracking for the C++ Actor Framework")
 
-if(POLICY CMP0167)
-  cmake_policy(SET CMP0167 NEW) # CMake 3.30 and later: Boost's own package is used
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "rollcall needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}: "
+                      "set CXX to a newer compiler, and configure again with --fresh")
 endif()
 
 # These settings are for this project alone: a parent that adds it as a subdirectory keeps its own
@@ -25,9 +26,11 @@ option(ROLLCALL_FUZZ "build the fuzz targets for libFuzzer (clang)" OFF)
 set(ROLLCALL_FIRST_TYPE_ID "" CACHE STRING "first of rollcall's CAF type ids (include/rollcall/detail/caf_compat.hpp)")
 set(ROLLCALL_SANITIZE "" CACHE STRING "address,undefined or thread")
 
-if(NOT CMAKE_CXX_STANDARD)
-  set(CMAKE_CXX_STANDARD 20)
+# The sources need C++23. The installed headers need only C++20, so that a program can keep its standard.
+if(NOT CMAKE_CXX_STANDARD MATCHES "^2[3-9]$")
+  set(CMAKE_CXX_STANDARD 23)
 endif()
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # There are none, and a scan rules out unity builds.
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)

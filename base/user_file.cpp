@@ -63,10 +63,10 @@ std::optional<std::string> checked_pem(std::string_view file) {
     if (std::ranges::any_of(line, [](unsigned char c) { return c < ' ' && c != '\t'; })) return {};
     const bool is_comment = !in_block && line.starts_with('#');
     // A comment may be a line of a block that is commented out, but not a whole block.
-    if (is_comment && line.find("-----BEGIN") == line.npos) continue;
+    if (is_comment && !line.contains("-----BEGIN")) continue;
     if (!in_block && has_encoded_object(line)) return {};
     if (is_comment) continue;
-    if (line.find("-----BEGIN") != line.npos || line.find("-----END") != line.npos) {
+    if (line.contains("-----BEGIN") || line.contains("-----END")) {
       const std::string_view marker = in_block ? "-----END " : "-----BEGIN ";
       if (!line.starts_with(marker) || line.find("-----", marker.size()) != line.size() - 5)
         return {};

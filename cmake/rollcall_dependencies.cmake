@@ -65,7 +65,6 @@ if(missing)
   set(missing "")
 endif()
 
-set(Boost_NO_WARN_NEW_VERSIONS ON)
 set(by_default OFF)
 if(PROJECT_IS_TOP_LEVEL)
   set(by_default AUTO)

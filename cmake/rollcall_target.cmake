@@ -4,13 +4,7 @@ function(rollcall_target target)
   target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow)
   # The -ffast-math of a parent project or a toolchain would remove checks of input.
   target_compile_options(${target} PRIVATE -fno-finite-math-only -fno-associative-math -fsigned-zeros)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-    # g++ 12 warns of an overlap inside std::string's operator+ that cannot happen (GCC bug
-    # 105651).
-    target_compile_options(${target} PRIVATE -Wno-restrict)
-  endif()
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 12
-     AND CAF_VERSION VERSION_GREATER_EQUAL 1)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CAF_VERSION VERSION_GREATER_EQUAL 1)
     # g++ reports a use after free that cannot happen when it inlines CAF 1.x's reference counting.
     target_compile_options(${target} PRIVATE -Wno-use-after-free)
   endif()
@@ -107,18 +101,12 @@ function(rollcall_unoptimized target)
 endfunction()
 
 # rollcall_spawn_flags(<var>): the flags for tests and examples that spawn a function without arguments.
-# CAF 0.17 then dereferences a null pointer to an empty tuple, which libstdc++ 15 and later detect unless
+# CAF 0.17 then dereferences a null pointer to an empty tuple, which libstdc++ detects unless
 # the code is optimized.
 function(rollcall_spawn_flags var)
   set(${var} "" PARENT_SCOPE)
   if(CAF_VERSION VERSION_LESS 1)
-    include(CheckCXXSourceCompiles)
-    set(CMAKE_REQUIRED_QUIET ON)
-    check_cxx_source_compiles("#include <cstddef>\nstatic_assert(_GLIBCXX_RELEASE >= 15); int main() {}"
-                              ROLLCALL_LIBSTDCXX_15)
-    if(ROLLCALL_LIBSTDCXX_15)
-      set(${var} -D_GLIBCXX_NO_ASSERTIONS PARENT_SCOPE)
-    endif()
+    set(${var} -D_GLIBCXX_NO_ASSERTIONS PARENT_SCOPE)
   endif()
 endfunction()
 

@@ -287,9 +287,8 @@ private:
                 const std::string& stamp = {}) {
     const auto& line = link_of(from, to);
     if (!line) return false;
-    after(line->delay, line, [=, this, &from, &to] {
-      receive(to, {{what, now_, from.name, bytes, stamp}});
-    });
+    after(line->delay, line,
+          [=, this, &from, &to] { receive(to, {{what, now_, from.name, bytes, stamp}}); });
     return true;
   }
 

@@ -36,8 +36,7 @@ void world::watch_link(int from, int to, instant next_keepalive) {
   auto& line = *host_at(to).line;
   if (now_ - line.last_arrival(from).value_or(now_) >= link_timeout) return reconnect(from, to);
   if (now_ >= next_keepalive) {
-    line.push(
-        from, keepalive_size, [] {}, now_);
+    line.push(from, keepalive_size, [] {}, now_);
     next_keepalive = now_ + keepalive_interval;
   }
   schedule(now_ + resolution, [=, this] { watch_link(from, to, next_keepalive); });
@@ -53,8 +52,7 @@ void world::reconnect(int from, int to) {
     watch_link(from, to, now_);
   };
   schedule(now_ + redial_time, [=, this] {
-    host_at(to).line->push(
-        from, hello_size, [=, this] { schedule(now_, link_up); }, now_);
+    host_at(to).line->push(from, hello_size, [=, this] { schedule(now_, link_up); }, now_);
   });
 }
 

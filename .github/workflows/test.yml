@@ -21,9 +21,10 @@ jobs:
         with:
           fetch-depth: 0 # The previous release is built from the history.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0, for script/syntax-check
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
+      - run: script/toolchain
       - run: .ci/run
   debian-13:
     runs-on: ubuntu-latest
@@ -37,6 +38,10 @@ jobs:
         with:
           fetch-depth: 0 # The previous release is built from the history.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+      - run: script/toolchain
       - run: script/demo
       - run: script/test
       - run: ROLLCALL_TEST_BUILD=build/release script/test --caf /usr # also the programs that script/test leaves out
@@ -46,7 +51,7 @@ jobs:
       fail-fast: false
       matrix:
         step: [tests, debian-12, reference, workload, single-files, clang, pure-tsan, gateway-asan, actor-canaries,
-               properties, fuzzing, container, oldest-cmake, newest-clang, newest-gcc, arm64, tsan, packages]
+               properties, fuzzing, container, newest-clang, newest-gcc, arm64, tsan, packages]
     runs-on: ubuntu-latest
     container:
       image: debian:bookworm
@@ -58,8 +63,9 @@ jobs:
         with:
           fetch-depth: 0 # The previous release is built from the history.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0, for script/syntax-check
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
+      - run: script/toolchain
       - run: script/bootstrap --all
       - run: script/release-check ${{ matrix.step }} || { tail -n 200 build/release-check/*/*.log; exit 1; }

@@ -190,9 +190,7 @@ inline reply_size size_of(const why_reply& reply) {
 inline reply_size size_of(const stats_reply& reply) { return {2 * sizeof reply}; }
 inline reply_size size_of(const count_reply& /*small*/) { return {}; }
 template <class Reply>
-concept has_size = requires(Reply reply) {
-  size_of(reply);
-};
+concept has_size = requires(Reply reply) { size_of(reply); };
 
 // -- the replies of several shards ------------------------------------------------------
 

@@ -10,7 +10,7 @@ namespace {
 
 template <class Change>
 std::vector<Change> merge_by_key(const std::vector<const topic_diff*>& parts,
-                                 std::vector<Change> topic_diff::*member) {
+                                 std::vector<Change> topic_diff::* member) {
   std::vector<const Change*> all;
   for (const auto* part : parts)
     for (const auto& one : part->*member) all.push_back(&one);

@@ -152,9 +152,7 @@ public:
           auto state = std::make_shared<const std::vector<presence>>(std::move(x.presences));
           return forward({x.shard, std::move(state), nullptr});
         },
-        [this](const diff_msg& x) {
-          return forward({x.shard, nullptr, x.changes});
-        },
+        [this](const diff_msg& x) { return forward({x.shard, nullptr, x.changes}); },
         [](const call_msg& call) { call.run(); },
         [this](std::uint64_t taken) {
           for (; taken > 0 && !unanswered_.empty(); --taken) {

@@ -35,7 +35,7 @@ reply_to<Reply> sum_of_replies(std::size_t count, const reply_to<Reply>& reply) 
     }
     if (++all->arrived != count) return;
     lock.unlock();
-    if constexpr (requires(Reply * sum) { sort_reply(*sum); })
+    if constexpr (requires(Reply* sum) { sort_reply(*sum); })
       if (*all->sum) sort_reply(**all->sum);
     reply(std::move(*all->sum));
   };
@@ -295,13 +295,9 @@ void pass_to_shard(const tracker_state& home, std::size_t number,
 }
 
 template <class Message>
-concept is_for_readers = requires {
-  typename compat::interface_of<reader_actor>::reply<Message>;
-};
+concept is_for_readers = requires { typename compat::interface_of<reader_actor>::reply<Message>; };
 template <class T>
-concept has_type_id = std::is_void_v<T> || requires {
-  caf::type_id<T>::value;
-};
+concept has_type_id = std::is_void_v<T> || requires { caf::type_id<T>::value; };
 
 template <class Message>
 void route_message(const std::shared_ptr<tracker_state>& shards, caf::abstract_actor& self,

@@ -1,5 +1,4 @@
 # The gateway for browsers, in two libraries: its logic (no IO, no CAF), and the server on Boost.Beast.
-set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 set(rollcall_boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR} PARENT_SCOPE) # for the package
 set(rollcall_boost_release ${Boost_VERSION_STRING} PARENT_SCOPE) # for Boost, an exact 1.81 is not 1.81.0

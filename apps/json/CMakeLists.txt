@@ -1,5 +1,4 @@
 # JSON of users and of answers. Only its reading needs Boost.JSON.
-set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 OPTIONAL_COMPONENTS json)
 if(NOT Boost_FOUND)
   return()

@@ -1,6 +1,5 @@
 # `rollcall`: node, gateway, bridge and demo. All but main.cpp is a library, so that tests and
 # fuzzers can use the parts.
-set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 REQUIRED COMPONENTS program_options OPTIONAL_COMPONENTS json)
 
 rollcall_sources(sources *.cpp commands/*.cpp demo/*.cpp monitoring/*.cpp output/*.cpp process/*.cpp settings/*.cpp)

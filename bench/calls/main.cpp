@@ -207,8 +207,7 @@ void operation(site& at, std::string_view name, const Messages& messages, const 
   if (!at.cli) return;
   if (as.line) at.measure(name, "json", [&](row& all) { at.cli->by_lines(all, as.line); });
   if (as.http)
-    at.measure(
-        name, "http", [&](row& all) { at.cli->by_http(all, as.http); }, as.max_http_size);
+    at.measure(name, "http", [&](row& all) { at.cli->by_http(all, as.http); }, as.max_http_size);
 }
 
 /// In the text, TOPIC, KEY, ACTOR, OWN and META stand for those of the caller.
@@ -253,15 +252,10 @@ void queries(site& at) {
                     {read_list, text(R"({"op":"list","topic":"TOPIC"})"),
                      text("GET /api/topics/TOPIC?limit=1000 "), 1000});
   operation<remote>(at, "list_changing", list, {read_list});
-  operation<remote>(at, "page",
-                    [](caller& c, auto send) {
-                      send(page_msg{c.topic, "", 20});
-                    },
+  operation<remote>(at, "page", [](caller& c, auto send) { send(page_msg{c.topic, "", 20}); },
                     {.http = text("GET /api/topics/TOPIC?limit=20 ")});
   operation<remote>(at, "get_by_key",
-                    [&](caller& c, auto send) {
-                      send(get_by_key_msg{c.topic, key(c)});
-                    },
+                    [&](caller& c, auto send) { send(get_by_key_msg{c.topic, key(c)}); },
                     {[&](caller& c) { read(lobby.get_by_key(c.topic, key(c))); },
                      text(R"({"op":"get_by_key","topic":"TOPIC","key":"KEY"})"),
                      text("GET /api/topics/TOPIC?prefix=KEY ")});
@@ -271,10 +265,7 @@ void queries(site& at) {
   operation<remote>(at, "topics", [](caller& /*any*/, auto send) { send(topics_msg{}); },
                     {[&](caller& /*any*/) { read(lobby.topics()); }, text(R"({"op":"topics"})"),
                      text("GET /api/topics ")});
-  operation<remote>(at, "why",
-                    [&](caller& c, auto send) {
-                      send(why_msg{c.topic, key(c)});
-                    },
+  operation<remote>(at, "why", [&](caller& c, auto send) { send(why_msg{c.topic, key(c)}); },
                     {[&](caller& c) { read(lobby.why(c.topic, key(c))); },
                      text(R"({"op":"why","topic":"TOPIC","key":"KEY"})")});
   operation<remote>(at, "stats", [](caller& /*any*/, auto send) { send(stats_msg{}); },
@@ -345,31 +336,17 @@ void messages(site& at) {
   const auto key = [&](const caller& c) { return at.keys[c.any_member()]; };
   const auto question = caf::make_message(std::int32_t{1});
   const auto news = caf::make_message(std::string{"tea is ready"});
-  operation(at, "ask",
-            [&](caller& c, auto send) {
-              send(ask_msg{c.topic, key(c), question});
-            },
+  operation(at, "ask", [&](caller& c, auto send) { send(ask_msg{c.topic, key(c), question}); },
             {[&](caller& c) { read(lobby.ask<std::int32_t>(c.topic, key(c), question)); }});
-  operation(at, "ask_any",
-            [&](caller& c, auto send) {
-              send(ask_any_msg{c.topic, question});
-            },
+  operation(at, "ask_any", [&](caller& c, auto send) { send(ask_any_msg{c.topic, question}); },
             {[&](caller& c) { read(lobby.ask_any<std::int32_t>(c.topic, question)); }});
-  operation(at, "ask_all",
-            [&](caller& c, auto send) {
-              send(ask_all_msg{c.topic, question});
-            },
+  operation(at, "ask_all", [&](caller& c, auto send) { send(ask_all_msg{c.topic, question}); },
             {[&](caller& c) { read(lobby.ask_all<std::int32_t>(c.topic, question)); }});
   operation(at, "dispatch_key",
-            [&](caller& c, auto send) {
-              send(dispatch_key_msg{c.topic, key(c), news});
-            },
+            [&](caller& c, auto send) { send(dispatch_key_msg{c.topic, key(c), news}); },
             {[&](caller& c) { read(lobby.dispatch_key(c.topic, key(c), news)); }});
   // It is the last one, because its receivers may still be busy when it ends.
-  operation(at, "dispatch",
-            [&](caller& c, auto send) {
-              send(dispatch_msg{c.topic, news});
-            },
+  operation(at, "dispatch", [&](caller& c, auto send) { send(dispatch_msg{c.topic, news}); },
             {[&](caller& c) { read(lobby.dispatch(c.topic, news)); },
              text(R"({"op":"dispatch","topic":"TOPIC","text":"tea is ready"})")});
 }

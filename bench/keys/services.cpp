@@ -117,12 +117,10 @@ void measure_requests(std::size_t size) {
     fmt::print("{}, {} workers: {:.2f} us against {:.2f} us, ratio {:.2f}\n", what, size, ours,
                base, ours / base);
   };
-  report("any against ask_any_msg", workers.any(*pool.lobby), [](std::int32_t job) {
-    return ask_any_msg{"workers", caf::make_message(job)};
-  });
-  report("by_key against ask_msg", workers.by_key(*pool.lobby, "1"), [](std::int32_t job) {
-    return ask_msg{"workers", "1", caf::make_message(job)};
-  });
+  report("any against ask_any_msg", workers.any(*pool.lobby),
+         [](std::int32_t job) { return ask_any_msg{"workers", caf::make_message(job)}; });
+  report("by_key against ask_msg", workers.by_key(*pool.lobby, "1"),
+         [](std::int32_t job) { return ask_msg{"workers", "1", caf::make_message(job)}; });
 }
 
 /// Three virtual nodes have two workers each. One node sends 100 jobs of 30 ms each second.

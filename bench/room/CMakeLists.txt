@@ -1,7 +1,7 @@
 # rollcall_room_bench: a crowd in one room. This directory is also a project of its own, so that it
 # can be built against an installed release.
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
-  cmake_minimum_required(VERSION 3.22)
+  cmake_minimum_required(VERSION 4.4)
   project(room LANGUAGES CXX)
   find_package(rollcall REQUIRED)
 endif()

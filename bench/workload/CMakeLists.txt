@@ -1,7 +1,7 @@
 # rollcall_workload_node: one server of the application that `run` starts. `run` also configures this
 # directory as a project of its own, to build it optimized against any installed release.
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
-  cmake_minimum_required(VERSION 3.22)
+  cmake_minimum_required(VERSION 4.4)
   project(workload LANGUAGES CXX)
   find_package(rollcall 0.9 REQUIRED)
 endif()

@@ -132,16 +132,16 @@ caf::behavior guarded_broker::make_behavior() {
   while (auto* worker = instance.hub().pop()) workers_.push_back(worker);
   of_caf_ = basp_broker::make_behavior();
   compat::set_down_handler(this, on_down_);
-  const caf::message_handler guarded {
-    [this](caf::io::new_data_msg& data) { read(data); },
+  const caf::message_handler guarded{
+      [this](caf::io::new_data_msg& data) { read(data); },
 #if ROLLCALL_CAF_0
-        [this](caf::forward_atom, caf::strong_actor_ptr& from, const stage_list& stages,
-               caf::strong_actor_ptr& to, caf::message_id id,
-               const caf::message& content) { write_message(from, to, id, content, stages); },
+      [this](caf::forward_atom, caf::strong_actor_ptr& from, const stage_list& stages,
+             caf::strong_actor_ptr& to, caf::message_id id,
+             const caf::message& content) { write_message(from, to, id, content, stages); },
 #else
-        [this](caf::forward_atom, caf::strong_actor_ptr& from, caf::strong_actor_ptr& to,
-               caf::message_id id,
-               const caf::message& content) { write_message(from, to, id, content, {}); },
+      [this](caf::forward_atom, caf::strong_actor_ptr& from, caf::strong_actor_ptr& to,
+             caf::message_id id,
+             const caf::message& content) { write_message(from, to, id, content, {}); },
 #endif
   };
   return guarded.or_else(of_caf_);

@@ -69,9 +69,7 @@ actions inbox::take(driver& shard, arrival& x, frame_order how) {
     return shard.step_input(link_update{x.from, x.lacks_tracker});
   if (x.what == arrival::kind::link_down) return shard.step_input(link_down{x.from});
   if (x.what == arrival::kind::link_receiving) return shard.step_input(link_receiving{x.from});
-  frame_in input{.bytes = x.bytes, .link = x.from};
-  input.order = std::move(how); // As an initializer, it gets a false warning from g++ 14.
-  auto did = shard.step_input(std::move(input));
+  auto did = shard.step_input(frame_in{.bytes = x.bytes, .link = x.from, .order = std::move(how)});
   if (did.deferred_leaves != 0) has_deferred_leaves_ = true;
   return did;
 }

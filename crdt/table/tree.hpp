@@ -89,8 +89,7 @@ private:
     T x;
     std::memcpy(&x, p, sizeof x);
     if constexpr (std::endian::native == std::endian::big) return x;
-    if constexpr (sizeof x == 8) return __builtin_bswap64(x);
-    return __builtin_bswap32(static_cast<std::uint32_t>(x));
+    return std::byteswap(x);
   }
 };
 

@@ -1,5 +1,5 @@
 # Builds a copy of this directory with an installed rollcall.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(device_hub LANGUAGES CXX)
 find_package(rollcall REQUIRED COMPONENTS testing)
 

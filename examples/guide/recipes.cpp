@@ -113,7 +113,7 @@ int main() {
   const auto now = jobs->now();
   const auto old_session = a.spawn(claimant, *jobs_a, now - std::chrono::minutes{1});
   const auto new_session = b.spawn(claimant, *jobs, now);
-  caf::scoped_actor { a } -> wait_for(old_session);
+  caf::scoped_actor{a}->wait_for(old_session);
   caf::anon_send_exit(new_session, caf::exit_reason::user_shutdown);
 
   const auto all = jobs->ask_all<std::string>("workers", caf::make_message("cleanup"));

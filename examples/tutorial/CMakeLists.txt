@@ -1,5 +1,5 @@
 # The finished project of docs/cpp/tutorial.md. It builds with an installed rollcall.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(rooms LANGUAGES CXX)
 find_package(rollcall REQUIRED)
 add_executable(rooms main.cpp)

@@ -117,7 +117,7 @@ void intruder::on_frame(const std::string& text) {
   if (found == channels_.end() || f.ref != found->second.join_ref) return;
   const auto& home = *connection_->home();
   auto& x = found->second;
-  const bool names_ban = f.payload_text.find(R"("reason":"banned")") != std::string::npos;
+  const bool names_ban = f.payload_text.contains(R"("reason":"banned")");
   if (names_ban) check_rejection(home, f.topic, x.asked_at);
   if (f.event == "phx_close" && !names_ban) fail(home, "is not told why " + f.topic + " is closed");
   if (f.event == "phx_reply" && names_ban) return; // `phx_close` must follow, or she would retry.

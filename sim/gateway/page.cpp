@@ -236,7 +236,7 @@ void page::track(const std::string& topic, channel& x) {
 
 // realtime-js never repeats a `track`. A page tracks once after each join.
 void page::on_track_reply(channel& x, const gateway::frame& f) {
-  if (f.payload_text.find("--join-rate") != std::string::npos)
+  if (f.payload_text.contains("--join-rate"))
     stage_.fail("G17: the join of " + key_ + " is within the rate, but its track is not");
   if (f.parse_payload().at("status") != "ok") return;
   x.track_ref.clear();

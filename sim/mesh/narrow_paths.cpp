@@ -29,7 +29,7 @@ std::string narrow_path_run(std::uint64_t seed) {
   w.run(2 * one.config.times.pause_report);
   const auto names_the_cause = [](const life& node) {
     return std::any_of(node.warnings.begin(), node.warnings.end(),
-                       [](const std::string& text) { return text.find("MTU") != text.npos; });
+                       [](const std::string& text) { return text.contains("MTU"); });
   };
   if (!names_the_cause(one) && !names_the_cause(other)) return fail("silent: there is no warning");
 

@@ -170,7 +170,7 @@ TEST_CASE("wrong JSON text gives an invalid meta that says where") {
 
 TEST_CASE("the JSON parser stops at the limits of a meta") {
   CHECK(meta::from_json(nested_json(31)).valid());
-  CHECK(json_problem(nested_json(32)).find("more than 32 levels deep") != std::string::npos);
+  CHECK(json_problem(nested_json(32)).contains("more than 32 levels deep"));
   CHECK(json_problem(nested_json(1'000'000)).starts_with("line 1, column 38:"));
 
   CHECK(meta::from_json(R"({"a":")" + std::string(65'000, 'x') + "\"}").valid());

@@ -1,4 +1,3 @@
-set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 REQUIRED COMPONENTS program_options)
 # rollcall_faults: clusters of real processes with scheduled faults. The pure part (schedule, load,
 # history, checker) is a library, for its tests.

@@ -73,30 +73,16 @@ struct incident_kind {
 };
 
 constexpr incident_kind all_incidents[] = {
-    {"all-evicted",
-     [](timeline& t, int) {
-       t.hold_all({op::stop, op::start_broken});
-     }},
+    {"all-evicted", [](timeline& t, int) { t.hold_all({op::stop, op::start_broken}); }},
     {"flapping-partition", [](timeline& t, int n) { t.flap(n, op::isolate, op::heal); }},
-    {"lost-host",
-     [](timeline& t, int n) {
-       t.hold(n, {op::kill, op::undiscover}, {op::start});
-     }},
+    {"lost-host", [](timeline& t, int n) { t.hold(n, {op::kill, op::undiscover}, {op::start}); }},
     {"mtu-hole", [](timeline& t, int n) { t.hold(n, {op::narrow}, {op::heal}); }},
-    {"evicted",
-     [](timeline& t, int n) {
-       t.hold(n, {op::stop, op::start_broken}, {op::start});
-     }},
+    {"evicted", [](timeline& t, int n) { t.hold(n, {op::stop, op::start_broken}, {op::start}); }},
     {"crash-loop",
      [](timeline& t, int n) { t.flap(n, op::kill, t.pick(0, 1) == 0 ? op::start : op::restart); }},
     {"island",
-     [](timeline& t, int n) {
-       t.hold(n, {op::stop, op::start_alone}, {op::stop, op::start});
-     }},
-    {"all-gone",
-     [](timeline& t, int) {
-       t.hold_all({op::kill, op::undiscover});
-     }},
+     [](timeline& t, int n) { t.hold(n, {op::stop, op::start_alone}, {op::stop, op::start}); }},
+    {"all-gone", [](timeline& t, int) { t.hold_all({op::kill, op::undiscover}); }},
     {"partition",
      [](timeline& t, int n) {
        t.hold(n, {t.pick(0, 1) == 0 ? op::isolate : op::deafen}, {op::heal});
@@ -109,9 +95,7 @@ constexpr incident_kind all_incidents[] = {
        t.add(n, {op::stop, op::retire, op::start});
      }},
     {"limit",
-     [](timeline& t, int n) {
-       t.hold(n, {op::stop, op::start_limited}, {op::stop, op::start});
-     }},
+     [](timeline& t, int n) { t.hold(n, {op::stop, op::start_limited}, {op::stop, op::start}); }},
     {"hang", [](timeline& t, int n) { t.hold(n, {op::pause}, {op::resume}); }},
     {"two-trackers", [](timeline& t, int n) { t.stall_rollout(n, op::change_tracker); }},
     {"two-cluster-names", [](timeline& t, int n) { t.stall_rollout(n, op::change_cluster_name); }},

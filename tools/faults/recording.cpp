@@ -79,7 +79,7 @@ public:
   void add_scrape(const std::string& body, const std::string& target_label, int now) {
     std::istringstream lines{body};
     for (std::string line; std::getline(lines, line);) {
-      if (line.empty() || line[0] == '#' || line.find(",le=") != std::string::npos) continue;
+      if (line.empty() || line[0] == '#' || line.contains(",le=")) continue;
       const auto space = line.rfind(' ');
       auto name = line.substr(0, space);
       if (name.back() == '}')

@@ -1,5 +1,4 @@
 # rollcall_sim: whole clusters in one thread, under a seed.
-set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.74 REQUIRED COMPONENTS program_options)
 rollcall_sources(sources *.cpp)
 add_executable(rollcall_sim ${sources} $<TARGET_OBJECTS:rollcall_mesh_storms>)

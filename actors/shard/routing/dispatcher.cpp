@@ -85,7 +85,7 @@ expected<std::string> dispatcher::encode(const caf::message& content) {
 
 caf::error dispatcher::check_content(std::optional<std::string_view> bytes) const {
   // The search spares nearly all messages the full check, which copies them.
-  const bool may_have_handle = !bytes || bytes->find(caf_node_) != std::string::npos;
+  const bool may_have_handle = !bytes || bytes->contains(caf_node_);
   if (!bytes && codec_.failure().thrown)
     return make_error(errc::cannot_travel,
                       "its inspect has thrown an exception (" + *codec_.failure().thrown + ")");

@@ -59,7 +59,7 @@ public:
   }
 
 private:
-  void change(std::size_t request_load::*part, std::size_t value) noexcept {
+  void change(std::size_t request_load::* part, std::size_t value) noexcept {
     if (const auto node = node_.lock()) (*node).*part += value - own_.*part;
     own_.*part = value;
   }

@@ -57,8 +57,7 @@ void publish(core& c, const grant& rights, publication x, const respond& to) {
   const auto decided = [&queue, to, sender, reply = std::move(x.reply)](
                            std::vector<backend_event> passed, std::optional<http_reply> error) {
     if (passed.empty()) return to(std::move(error).value_or(reply));
-    queue.publish(
-        std::move(passed), [to, reply] { to(reply); }, sender);
+    queue.publish(std::move(passed), [to, reply] { to(reply); }, sender);
   };
   c.access.check_events(rights, std::move(x.events), decided);
 }

@@ -105,7 +105,7 @@ denial check_request(const grant& rights, const access_request& x, const access_
 bool fits_into_rule(std::string_view text) {
   return text.size() <= max_shown_bytes && std::ranges::all_of(text, [](unsigned char c) {
            return std::isalnum(c) != 0
-                  || std::string_view{":_-./@|"}.find(static_cast<char>(c)) != std::string::npos;
+                  || std::string_view{":_-./@|"}.contains(static_cast<char>(c));
          });
 }
 

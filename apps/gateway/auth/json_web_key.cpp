@@ -102,7 +102,7 @@ void add(json_web_keys& to, const json::object& from) {
 
 std::optional<std::string> decode_base64(std::string_view text) {
   while (!text.empty() && text.back() == '=') text.remove_suffix(1);
-  if (text.size() % 4 == 1 || text.find('=') != text.npos) return std::nullopt;
+  if (text.size() % 4 == 1 || text.contains('=')) return std::nullopt;
   std::string padded{text};
   for (auto& c : padded) c = c == '-' ? '+' : c == '_' ? '/' : c;
   padded.resize((text.size() + 3) / 4 * 4, 'A');

@@ -61,8 +61,7 @@ std::variant<https_url, std::string> parse_https_url(std::string_view text) {
   text.remove_prefix(scheme.size());
   text = text.substr(0, text.find('#'));
   const auto authority = text.substr(0, text.find_first_of("/?"));
-  if (authority.find('@') != authority.npos)
-    return "a user or password in the URL is not supported: remove it";
+  if (authority.contains('@')) return "a user or password in the URL is not supported: remove it";
   const bool in_brackets = authority.starts_with('[');
   const auto host_end = authority.find(in_brackets ? ']' : ':');
   const auto host = in_brackets ? authority.substr(1, host_end - 1) : authority.substr(0, host_end);

@@ -15,7 +15,7 @@ constexpr std::string_view kept_quotes =
 constexpr std::string_view unquoted_mark =
     R"(put a topic or value with # or ; in double quotes, as in read on "#admins")";
 
-bool has_part(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
+bool has_part(std::string_view text, std::string_view part) { return text.contains(part); }
 
 /// Returns true if no space follows the mark, as in "#admins".
 bool looks_like_name(std::string_view comment) {

@@ -80,7 +80,7 @@ std::string_view topic_mistake(const rule_word& word, const rule_word& first) {
   const bool is_first = &word == &first;
   if (has("$<")) return "has a $ or <: write a claim like user:{sub}";
   // A topic such as messages:room=7 is taken as one if it comes first, or after one like it.
-  const bool may_have_equals = has("{*") || (has(":") && first.text.find('=') != text.npos);
+  const bool may_have_equals = has("{*") || (has(":") && first.text.contains('='));
   if ((has("=") && !may_have_equals) || (!is_first && has(">")))
     return R"(looks like a condition: write it as in "read on staff if role=admin")";
   const bool subtracts = !is_first && first.text.ends_with('*') && text.find_first_of("-^~") == 0;
@@ -98,12 +98,12 @@ std::string add_pattern(access_rule& to, std::string_view text) {
     return "the topic \"" + std::string{text} + "\" " + why;
   };
   if (text.empty()) return wrong("is empty: remove it");
-  if (text.substr(0, text.size() - 1).find('*') != text.npos)
+  if (text.substr(0, text.size() - 1).contains('*'))
     return wrong("has a star before its end: a star must be the last character");
   if (text.ends_with("}*"))
     return wrong("would also match longer values of the claim: put a separator before the star, as "
                  "in org:{org_id}:*");
-  if (text.find("${") != text.npos || text.find("}{") != text.npos)
+  if (text.contains("${") || text.contains("}{"))
     return wrong("has a claim directly after a $ or after another claim: remove the $, or separate "
                  "the claims, as in org:{org_id}:{sub}");
   auto& pattern = to.patterns.emplace_back();
@@ -133,7 +133,7 @@ std::string add_condition(access_rule& to, rule_words clause) {
   if (condition.claim.empty() || condition.claim.find_first_of("{}!<>") != text.npos
       || (value && (value->empty() || value->starts_with('='))))
     return form;
-  if (clause.front().bare.find(';') != text.npos)
+  if (clause.front().bare.contains(';'))
     return R"(a condition has a semicolon: join conditions with "and", or put the value in double quotes)";
   if (value && !clause.front().quoted && value->find_first_of("*{'") != text.npos)
     return "the value of a condition is compared as text: remove the star, braces or single "
@@ -399,7 +399,7 @@ std::variant<access_rule, std::string> parse_rule(std::string_view text) {
   if (std::any_of(text.begin(), text.end(), [](unsigned char c) { return c < 0x20 && c != '\t'; }))
     return "a rule must be one line: use one --allow for each rule";
   for (const std::string_view mark : {"\u00A0", "\u201C", "\u201D", "\u201E"})
-    if (text.find(mark) != text.npos)
+    if (text.contains(mark))
       return "it has a typographic quote or a no-break space: replace it with a plain one";
   const auto words = split_rule(text);
   if (!words) return "the closing quote is missing";

@@ -63,7 +63,7 @@ std::string take_json_string(std::string_view& text) {
     if (text[end] == '\\') ++end;
   const auto literal = text.substr(0, end + 1);
   text.remove_prefix(literal.size());
-  if (literal.find('\\') == literal.npos) return std::string{literal.substr(1, end - 1)};
+  if (!literal.contains('\\')) return std::string{literal.substr(1, end - 1)};
   const auto read = read_json(literal, 1);
   const auto* value = std::get_if<boost::json::value>(&read);
   return value == nullptr ? std::string{} : std::string{value->get_string().subview()};
@@ -72,7 +72,7 @@ std::string take_json_string(std::string_view& text) {
 /// Returns true if the JSON text is an object with this field.
 bool has_json_field(std::string_view value, std::string_view name) {
   bool found = false;
-  if (value.starts_with('{') && (value.find(name) != value.npos || value.find('\\') != value.npos))
+  if (value.starts_with('{') && (value.contains(name) || value.contains('\\')))
     each_part(value, [&](std::string_view part) {
       part = trim(part);
       found = found || (!part.empty() && take_json_string(part) == name);
@@ -103,8 +103,7 @@ std::optional<std::string> remove_sender(std::string_view object, bool is_inner)
 } // namespace
 
 std::optional<std::string> without_sender(std::string_view payload) {
-  if (payload.find("phx_sender") == payload.npos && payload.find("\\u") == payload.npos)
-    return std::nullopt;
+  if (!payload.contains("phx_sender") && !payload.contains("\\u")) return std::nullopt;
   return remove_sender(trim(payload), false);
 }
 
@@ -161,8 +160,7 @@ std::string_view check_backend_event(std::string_view name) {
   const auto is_plain = [](char c) { return c > ' ' && c < 0x7f && c != ','; };
   if (name.empty() || !std::all_of(name.begin(), name.end(), is_plain))
     return "give one name of ASCII characters, without spaces or commas";
-  if (name.substr(0, name.size() - 1).find('*') != name.npos)
-    return "a star must be the last character";
+  if (name.substr(0, name.size() - 1).contains('*')) return "a star must be the last character";
   return {};
 }
 

@@ -193,7 +193,7 @@ std::string signing_keys::add_secret(std::string_view file) {
   const auto text = marked.substr(0, marked.find_last_not_of("\r\n") + 1);
   const auto plain = bare(text);
   if (plain.empty()) return no_secret;
-  if (text.find("-----BEGIN") != std::string_view::npos)
+  if (text.contains("-----BEGIN"))
     return "it holds a key or certificate in PEM form: give it to --jwt-key-file";
   std::size_t shown = 0;
   if (auto keys = read_json_web_keys(text)) {
@@ -216,7 +216,7 @@ std::string signing_keys::add_secret(std::string_view file) {
     else if (is_assignment(text))
       doubt_ = "it begins with the name of a variable, which counts as part of the secret: write "
                "only the secret into it";
-    else if (text.find('\n') != std::string_view::npos && is_ascii(text))
+    else if (text.contains('\n') && is_ascii(text))
       doubt_ = "it has several lines, which all count as the secret: write only the secret into it";
   }
   // HMAC takes zeros for an empty secret, which everybody knows.
@@ -268,7 +268,7 @@ std::string signing_keys::add_pem(std::string_view given) {
     const auto* from = bytes_of(block.bytes);
     const auto size = static_cast<long>(block.bytes.size());
     std::shared_ptr<EVP_PKEY> key;
-    if (block.kind.find("PRIVATE KEY") != std::string::npos)
+    if (block.kind.contains("PRIVATE KEY"))
       return "it holds a private key, which only the issuer of tokens should have: replace it with "
              "the public key (openssl pkey -in PRIVATE -pubout)";
     if (block.kind == PEM_STRING_X509) {
@@ -330,7 +330,7 @@ std::string signing_keys::add_published_keys(std::string_view response) {
   }
   if (!keys_.empty()) return {};
   if (!key_doubt_.empty()) return key_doubt_;
-  if (response.find("\"jwks_uri\"") != response.npos)
+  if (response.contains("\"jwks_uri\""))
     return "the response is an OpenID configuration: give the URL in its field jwks_uri";
   return "the response has no public key for signatures: give the provider's jwks_uri, or use "
          "--jwt-secret-file if the provider signs with a secret";

@@ -84,8 +84,7 @@ void context::report_overload(const char* what) {
 }
 
 void context::warn(std::string text) const {
-  std::ranges::replace_if(
-      text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
+  std::ranges::replace_if(text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
   // If this handler throws, there is nobody left to tell.
   if (options.warned) env.call_application([&] { options.warned(escape_controls(text)); });
 }

@@ -17,7 +17,7 @@ constexpr std::size_t most_keys_of_a_page = 1000;
 
 /// Returns true if a broadcast of realtime-js asks to be stored.
 bool asks_to_persist(const frame& f) {
-  const auto has = [&f](std::string_view x) { return f.payload_text.find(x) != std::string::npos; };
+  const auto has = [&f](std::string_view x) { return f.payload_text.contains(x); };
   return (has("persist") || has("\\u")) && asks_for(f.parse_payload(), "persist");
 }
 

@@ -11,8 +11,8 @@ namespace rollcall::gateway {
 stop_sequence::stop_sequence(instant now, millis answer_timeout,
                              instant::duration frozen_time) noexcept
     : answer_deadline_(
-        now
-        + std::max(answer_timeout, timing::goodbye + std::min(answer_timeout, timing::goodbye))),
+          now
+          + std::max(answer_timeout, timing::goodbye + std::min(answer_timeout, timing::goodbye))),
       reading_deadline_(
           now + std::clamp(answer_timeout / 2, timing::goodbye, timing::max_reading_time)),
       last_request_(now),

@@ -39,9 +39,9 @@ bool contains(const Network& all, const Network& one) {
 
 std::optional<std::variant<ip::network_v4, ip::network_v6>> read_network(std::string_view text) {
   std::string x{text};
-  if (x.find('/') == x.npos) x += x.find(':') == x.npos ? "/32" : "/128";
+  if (!x.contains('/')) x += !x.contains(':') ? "/32" : "/128";
   boost::system::error_code error;
-  if (x.find(':') == x.npos) {
+  if (!x.contains(':')) {
     auto result = ip::make_network_v4(x, error);
     if (!error) return result;
   } else {

@@ -15,7 +15,7 @@ constexpr int look_again = 500; // ms, for a terminal that comes to the foregrou
 
 /// Returns true if nobody can write to the descriptor: it is a device other than a terminal.
 bool is_empty_device(int fd) noexcept {
-  struct stat x {};
+  struct stat x{};
   return ::fstat(fd, &x) != 0 || (S_ISCHR(x.st_mode) && ::isatty(fd) == 0);
 }
 

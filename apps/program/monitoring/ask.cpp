@@ -46,7 +46,7 @@ constexpr const char* peers_usage =
 std::string reachable(const std::string& text) {
   auto where = cluster::parse_address(text);
   if (where.problem || !cluster::is_any(where.value.host)) return text;
-  where.value.host = where.value.host.find(':') == std::string::npos ? "127.0.0.1" : "::1";
+  where.value.host = !where.value.host.contains(':') ? "127.0.0.1" : "::1";
   return cluster::to_string(where.value);
 }
 

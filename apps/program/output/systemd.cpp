@@ -33,7 +33,7 @@ void notify_started() {
 
 bool is_systemd_journal(int fd) {
   const char* stream = std::getenv("JOURNAL_STREAM");
-  struct stat file {};
+  struct stat file{};
   return stream != nullptr && ::fstat(fd, &file) == 0
          && fmt::format("{}:{}", file.st_dev, file.st_ino) == stream;
 }

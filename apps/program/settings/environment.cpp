@@ -22,7 +22,7 @@ void forget_settings_in_environment() {
 
 bool is_service_link(std::string_view name, std::string_view value) {
   const auto words = std::string{"_"}.append(name).append("_");
-  const auto has = [&](std::string_view x) { return words.find(x) != words.npos; };
+  const auto has = [&](std::string_view x) { return words.contains(x); };
   if (has("_SERVICE_HOST_") || has("_SERVICE_PORT_")) return true;
   if (!has("_PORT_")) return false;
   return has("_TCP_") || has("_UDP_") || has("_SCTP_") || value.starts_with("tcp://")

@@ -103,7 +103,7 @@ private:
   std::string check() const {
     if (form == option_form::any) return {};
     if (form == option_form::not_empty) return text.empty() ? "must not be empty" : "";
-    if (text.find("://") != text.npos) return "must be HOST:PORT, without a scheme";
+    if (text.contains("://")) return "must be HOST:PORT, without a scheme";
     const auto zero = form == option_form::listen_address ? cluster::port_zero::allowed
                                                           : cluster::port_zero::refused;
     return cluster::parse_address(text, zero).problem.message;
@@ -284,7 +284,7 @@ std::string option_reader::read_variable(std::string_view name, const std::strin
   const std::string place{name};
   // JWT_SECRET holds what --jwt-secret-file names; TLS_KEY may hold the key itself, too, which must
   // not be taken for a path: errors show paths.
-  if (to->flag != flag || value.find("-----BEGIN ") != std::string::npos) {
+  if (to->flag != flag || value.contains("-----BEGIN ")) {
     const auto path = file_in_memory(value);
     auto why =
         path.empty() ? place + ": out of memory while storing the value" : set(*to, place, path);

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view blanks = " \t\r\v\f";
 
-bool is_blank(char c) { return blanks.find(c) != blanks.npos; }
+bool is_blank(char c) { return blanks.contains(c); }
 
 std::string_view trimmed(std::string_view x) {
   constexpr std::string_view hard = "\u00A0"; // a blank that web pages and word processors write
@@ -29,7 +29,7 @@ std::string_view trimmed(std::string_view x) {
 
 /// A line that has U+FFFD may have any bytes, because stored files with such lines must open.
 bool is_text_line(std::string_view x) {
-  return x.find('\0') == x.npos && (is_valid_utf8(x) || x.find("\uFFFD") != x.npos);
+  return !x.contains('\0') && (is_valid_utf8(x) || x.contains("\uFFFD"));
 }
 
 /// Returns true if a comment begins here. Requires: `at` is 0 or after the last value.
@@ -65,7 +65,7 @@ bool has_printed_quote(std::string_view x) {
 settings_text read_settings(std::string_view text) {
   settings_text result;
   text = without_mark(text);
-  const char line_end = text.find('\n') == text.npos ? '\r' : '\n';
+  const char line_end = !text.contains('\n') ? '\r' : '\n';
   while (!text.empty()) {
     const auto end = text.find(line_end);
     const auto line = trimmed(text.substr(0, end));

@@ -23,8 +23,8 @@ struct story_entry;
 namespace detail {
 
 template <class T>
-concept list_element = std::same_as<T, cluster_peer> || std::same_as<
-    T, replica_state> || std::same_as<T, resolved_actor> || std::same_as<T, story_entry>;
+concept list_element = std::same_as<T, cluster_peer> || std::same_as<T, replica_state>
+                       || std::same_as<T, resolved_actor> || std::same_as<T, story_entry>;
 
 /// A vector under another name, which selects CAF's own implementation of `expected`.
 template <class T>

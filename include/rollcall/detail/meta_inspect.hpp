@@ -69,8 +69,8 @@ inline constexpr const char* actor_handle_problem =
 
 /// Times are here because CAF's text form of a duration is rounded.
 template <class T>
-concept meta_leaf = std::is_arithmetic_v<T> || std::same_as<T, std::string> || is_time<
-    T> || std::same_as<T, meta> || std::same_as<T, meta_value> || is_actor_handle<T>;
+concept meta_leaf = std::is_arithmetic_v<T> || std::same_as<T, std::string> || is_time<T>
+                    || std::same_as<T, meta> || std::same_as<T, meta_value> || is_actor_handle<T>;
 
 template <meta_leaf T>
 bool write_leaf(meta_builder& out, const T& x) {

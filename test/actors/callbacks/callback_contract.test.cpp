@@ -95,7 +95,7 @@ struct calling_handler : rollcall::roster_handler {
   }
 };
 
-template <action calling_handler::*Hook>
+template <action calling_handler::* Hook>
 action attach_roster_handler(world& w, action f) {
   const auto handler = std::make_shared<calling_handler>();
   (*handler).*Hook = std::move(f);

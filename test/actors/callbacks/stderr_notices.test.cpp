@@ -27,12 +27,12 @@ TEST_CASE("send_notices_to_stderr writes the notices of that level and above", "
   x.what = "major";
   rollcall::actors::notify(x);
   // Notices arrive in order.
-  const bool has_arrived = eventually([&] { return written().find("major") != std::string::npos; });
+  const bool has_arrived = eventually([&] { return written().contains("major"); });
   rollcall::send_notices_to(rollcall::notice_sink{});
   ::dup2(original, STDERR_FILENO);
   ::close(original);
   CHECK(has_arrived);
-  CHECK(written().find("minor") == std::string::npos);
+  CHECK(!written().contains("minor"));
 }
 
 TEST_CASE("the default log drops notices only for the rest of a minute", "[stderr-notices]") {

@@ -264,7 +264,7 @@ TEST_CASE("a second tracker that rollcall.name has renamed is told why its name 
   caf::actor_system sys{cfg};
   sys.spawn<tracker_impl>(*rollcall::read_tracker_options(cfg, {.name = "first"}));
   const auto second = sys.spawn<tracker_impl>(*rollcall::read_tracker_options(cfg, {.name = "b"}));
-  CHECK(rollcall::render(exit_reason_of(second)).find("rollcall.name") != std::string::npos);
+  CHECK(rollcall::render(exit_reason_of(second)).contains("rollcall.name"));
 }
 
 #if ROLLCALL_CAF_0

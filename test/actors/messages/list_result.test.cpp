@@ -38,9 +38,7 @@ TEST_CASE("a result with a list works like any other expected") {
   result = copy;
   CHECK(result->size() == 2);
   CHECK(code(rollcall::expected<list>{errc::bad_topic}) == errc::bad_topic);
-  CHECK(rollcall::expected<list> {
-    list {}
-  } -> empty());
+  CHECK(rollcall::expected<list>{list{}}->empty());
 
   std::future<rollcall::expected<list>> later =
       std::async(std::launch::deferred, [] { return rollcall::tracker{}.why("room", "ada"); });

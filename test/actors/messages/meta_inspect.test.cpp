@@ -139,7 +139,7 @@ TEST_CASE("the error of reading a struct names the field") {
   CHECK(problem_of<std::pair<int, int>>(x.view()["list"])
         == "the value must have 2 elements, but has 3");
   CHECK(problem_of<player>(x.view()["list"]) == "the value must be a map, but is an array");
-  CHECK(problem_of<float>(x.view()["huge"]).find("range of a float") != std::string::npos);
+  CHECK(problem_of<float>(x.view()["huge"]).contains("range of a float"));
   CHECK(problem_of<std::int64_t>(x.view()["huge"]).ends_with("but is 1e+300"));
   CHECK(problem_of<std::uint64_t>(x.view()["negative"]).ends_with("but is -1"));
   CHECK(

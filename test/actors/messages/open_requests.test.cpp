@@ -59,7 +59,7 @@ TEST_CASE("open requests: each one gets its reply, its error, or word that the r
   CHECK(eventually([&] { return responses.get().size() == 3; }));
 
   caf::anon_send_exit(server, caf::exit_reason::kill);
-  caf::scoped_actor { system.get() } -> wait_for(server);
+  caf::scoped_actor{system.get()}->wait_for(server);
   rollcall::compat::anon_send(client, std::int32_t{5});
   CHECK(eventually([&] { return responses.get().size() == 4; }));
   CHECK(responses.get()

@@ -127,7 +127,7 @@ TEST_CASE("json_reader returns exactly what json_writer wrote") {
   rollcall::diff changes{
       {"r\xFF", {{odd, true}}, {{sample(), rollcall::leave_reason::moved, true}}},
       {"empty", {}, {}}};
-  CHECK(json_of(changes).find(R"("reason": "moved", "last": true)") != std::string::npos);
+  CHECK(json_of(changes).contains(R"("reason": "moved", "last": true)"));
   CHECK(binary_of(after_json(changes)) == binary_of(changes));
 
   rollcall::tracker_stats stats;

@@ -93,7 +93,7 @@ TEST_CASE("rollcall.hpp includes each header of the library") {
 
 TEST_CASE("CAF's log shows messages of rollcall with their values") {
   const rollcall::track_msg track{{}, "room:1", "ada", meta{{"status", "here"}}};
-  CHECK(caf::deep_to_string(track).find(R"({"status":"here"})") != std::string::npos);
+  CHECK(caf::deep_to_string(track).contains(R"({"status":"here"})"));
 #if ROLLCALL_CAF_0 // CAF 1.x shows no message that stays in the process
   rollcall::diff_msg changed;
   changed.changes =
@@ -121,8 +121,8 @@ TEST_CASE("values travel to other nodes as messages of users") {
   static_cast<rollcall::presence&>(changed.leaves.emplace_back()) = ada();
   changed.leaves.back().reason = rollcall::leave_reason::node_down;
   const auto text = to_string(changed);
-  CHECK(text.find(", first)], [leave(") != std::string::npos);
-  CHECK(text.find(", node_down)])") != std::string::npos);
+  CHECK(text.contains(", first)], [leave("));
+  CHECK(text.contains(", node_down)])"));
   CHECK(to_string(after_travel(system.get(), changed)) == text);
   CHECK(to_string(after_travel(system.get(), changed.joins.back()))
         == to_string(changed.joins.back()));

@@ -176,7 +176,7 @@ TEST_CASE("a handler may throw anything from any of its functions, and the shard
     throwing fail;
   };
   const auto has_message = Catch::Matchers::Predicate<std::string>(
-      [message = message](const std::string& text) { return text.find(message) != text.npos; });
+      [message = message](const std::string& text) { return text.contains(message); });
   notes failures;
   test_system system;
   const auto t = system.started({}, rollcall::make_handler<always_throws>(throw_it));

@@ -13,7 +13,7 @@ bool file_mentions(const std::string& journal, const std::string& text) {
   for (const auto& path : {journal, journal + ".1"}) {
     std::ifstream in{path};
     for (std::string line; std::getline(in, line);)
-      if (line.find(text) != std::string::npos) return true;
+      if (line.contains(text)) return true;
   }
   return false;
 }

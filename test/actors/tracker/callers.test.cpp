@@ -74,9 +74,8 @@ TEST_CASE("hundreds of actors call the blocking functions at once, and each call
     check(result, "track", t->track(self, topic, key, {{"n", i}}));
     check(result, "track_many", t->track_many(self, topic, {key + "a", key + "b"}));
     check(result, "update", t->update(self, topic, key, {{"n", i + 1}}));
-    check(result, "update with a function", t->update(self, topic, key, [](rollcall::meta_view) {
-      return meta{{"n", 0}};
-    }));
+    check(result, "update with a function",
+          t->update(self, topic, key, [](rollcall::meta_view) { return meta{{"n", 0}}; }));
     check(result, "untrack", t->untrack(self, topic, key + "a"));
     auto lease = t->track_lease(topic, key + "l", {}, 60s);
     check(result, "track_lease", lease);

@@ -31,7 +31,7 @@ struct linked_pair : virtual_nodes {
     std::string missing;
     REQUIRE(run_until([&] {
       missing = check.missing();
-      return missing.empty() || missing.find("clock") != std::string::npos;
+      return missing.empty() || missing.contains("clock");
     }));
     return missing;
   }
@@ -45,7 +45,7 @@ TEST_CASE("a node whose clock is so far behind that it refuses all others is not
   const auto in_three_days = std::chrono::duration_cast<std::chrono::microseconds>(now + 72h);
   x.b_sends(rollcall::cluster::test::heartbeat(
       {"b", {static_cast<std::uint64_t>(in_three_days.count()), 1}}, 0));
-  CHECK(x.missing_at_last().find("this node refuses the other nodes") != std::string::npos);
+  CHECK(x.missing_at_last().contains("this node refuses the other nodes"));
 }
 
 TEST_CASE("a node whose clock is so far ahead that all others refuse it is not ready") {
@@ -54,7 +54,7 @@ TEST_CASE("a node whose clock is so far ahead that all others refuse it is not r
   x.b_sends(refusal); // as any node greets a new link
   refusal.clock_ahead = true;
   x.b_sends(refusal);
-  CHECK(x.missing_at_last().find("the other nodes refuse this node") != std::string::npos);
+  CHECK(x.missing_at_last().contains("the other nodes refuse this node"));
 }
 
 TEST_CASE("a node becomes ready though a shard of its tracker takes no part") {
@@ -81,7 +81,7 @@ TEST_CASE("a node that its only seed refuses is not ready, and says why") {
   }));
   // Without a time to wait for answers, only the refusal says that there is a seed.
   const auto missing = rollcall::ready_check{other, *b, 0ms}.missing();
-  CHECK(missing.find("refuses this node: tracker lobby") != std::string::npos);
+  CHECK(missing.contains("refuses this node: tracker lobby"));
   const auto ready = rollcall::wait_until_ready(other, *b, 0ms);
   REQUIRE(code(ready) == errc::timed_out);
   CHECK(rollcall::render(ready.error()) == "timed_out: " + missing);
@@ -117,8 +117,7 @@ TEST_CASE("a node that shares no tracker with its peers is not ready, and says w
   const auto b = net.node("b");
   const auto typo = net.started("b", {.name = "loby"});
   rollcall::ready_check check{typo, b, rollcall::millis{patience}};
-  CHECK(net.run_until(
-      [&] { return check.missing().find("it runs loby, and a runs lobby") != std::string::npos; }));
+  CHECK(net.run_until([&] { return check.missing().contains("it runs loby, and a runs lobby"); }));
 }
 
 TEST_CASE("a ready node has every presence that its peer had acknowledged") {

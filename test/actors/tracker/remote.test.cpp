@@ -295,7 +295,7 @@ TEST_CASE("a link that reaches max_remote_actors says so") {
       *rollcall::start_cluster(client.get(), {.node_name = "client", .seeds = {there->listen()}})};
   server.started({.name = "lobby"}, {}, *there);
   REQUIRE(there->observe([&](const rollcall::cluster_event& event) {
-    if (event.text.find("max_remote_actors") != std::string::npos) reported = true;
+    if (event.text.contains("max_remote_actors")) reported = true;
   }));
   REQUIRE(eventually([&] { return static_cast<bool>(here->find_reader("server", "lobby")); }));
   const auto far = *here->find_reader("server", "lobby");
@@ -382,7 +382,7 @@ TEST_CASE("a reader refuses subscriptions beyond max_subscriptions, until one ha
   const remote_listener second{client, far};
   const auto refused = ask<rollcall::subscribe_reply>(client.get(), far, rollcall::subscribe_msg{});
   REQUIRE(code(refused) == errc::limit_reached);
-  CHECK(rollcall::text_of(refused.error()).find("max_subscriptions") != std::string::npos);
+  CHECK(rollcall::text_of(refused.error()).contains("max_subscriptions"));
   REQUIRE(tell(client.get(), far, rollcall::unsubscribe_msg{first.id}) == errc::none);
   CHECK(remote_listener{client, far}.reaches(0));
 }

@@ -250,8 +250,8 @@ public:
     frames.clear();
   }
   std::size_t count(std::string_view text) const {
-    return static_cast<std::size_t>(std::count_if(
-        frames.begin(), frames.end(), [&](const auto& x) { return x.find(text) != x.npos; }));
+    return static_cast<std::size_t>(std::count_if(frames.begin(), frames.end(),
+                                                  [&](const auto& x) { return x.contains(text); }));
   }
   void read_all() {
     waiting_ = {};

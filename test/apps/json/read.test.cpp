@@ -28,7 +28,7 @@ std::string bad(std::string_view text) {
 
 bool mentions(const std::string& text, std::string_view part) {
   INFO(text);
-  return text.find(part) != text.npos;
+  return text.contains(part);
 }
 
 } // namespace

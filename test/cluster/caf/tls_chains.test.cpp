@@ -45,7 +45,7 @@ std::string problem_of(const tls_options& x) { return tls_context::load(x).probl
 
 bool says(const std::string& text, const std::string& part) {
   INFO(text);
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 /// Nodes under a CA that a root has signed. Each shows the certificate of that CA, too.

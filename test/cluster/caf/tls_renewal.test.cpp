@@ -94,7 +94,7 @@ TEST_CASE("a half-written pair changes nothing, is reported once, and is loaded 
     const auto problems = poll_files(source, 20);
     REQUIRE(problems.size() == 1);
     INFO(problems[0]);
-    CHECK(problems[0].find(x.problem) != std::string::npos);
+    CHECK(problems[0].contains(x.problem));
     CHECK(problems[0].ends_with("The previous TLS files stay in use"));
     CHECK(source.current() == before);
   }

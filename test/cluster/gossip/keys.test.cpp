@@ -96,7 +96,7 @@ TEST_CASE("a key that is claimed again and again delays a loser by ten seconds",
     for (const auto& bytes : responses) star.step("a", cluster::frame_in{bytes, "c"});
     star.run_until(star.now + 500ms);
   }
-  CHECK(star.losers.find("a1") != std::string::npos);
+  CHECK(star.losers.contains("a1"));
 }
 
 TEST_CASE("a claim stays if the winner's node shuts down during the wait", "[keys]") {

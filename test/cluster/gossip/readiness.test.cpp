@@ -84,7 +84,7 @@ TEST_CASE_METHOD(joining_node, "readiness: a node that shares no tracker is neve
   node.shards.front().clear();
   b().trackers = {"loby"};
   b().shares_no_tracker = true;
-  CHECK(at(1h).missing.find("it runs lobby, and b runs loby") != std::string::npos);
+  CHECK(at(1h).missing.contains("it runs lobby, and b runs loby"));
 }
 
 TEST_CASE_METHOD(joining_node, "readiness: a second tracker that no peer runs yet is ready") {
@@ -110,15 +110,15 @@ TEST_CASE_METHOD(joining_node, "readiness: a peer that never confirms its tracke
 TEST_CASE_METHOD(joining_node, "readiness: a node is not ready while all its peers ignore it") {
   copy_of_b().hears_us.reset();
   CHECK(at(0s).missing == "b has not accepted this node yet");
-  CHECK(at(1h).missing.find("max_replicas") != std::string::npos);
+  CHECK(at(1h).missing.contains("max_replicas"));
   CHECK(at(1h).needs_warning);
   node.peers.push_back({"tool", "10.0.0.9:4001", contact_state::linked});
   node.peers.back().missing_trackers = {"lobby"};
   node.rejects_incarnations = true; // Neither concerns b.
-  CHECK(at(1h).missing.find("max_replicas") != std::string::npos);
+  CHECK(at(1h).missing.contains("max_replicas"));
   auto& replicas = node.shards.front();
   replicas.insert(replicas.begin(), {{"a", {1, 1}}, replica_status::up, 0})->is_outdated = true;
-  CHECK(at(1h).missing.find("correct the clocks") != std::string::npos);
+  CHECK(at(1h).missing.contains("correct the clocks"));
   node.peers.push_back({"c", "10.0.0.3:4001", contact_state::linked, {}, 0s, {"lobby"}});
   node.shards.front().push_back({{"c", {1, 1}}, replica_status::up, 0, true, true, true});
   CHECK(at(1h).ready());

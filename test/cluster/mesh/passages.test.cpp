@@ -585,7 +585,7 @@ TEST_CASE("passages: a node without the option is the far end only where it has 
   c.comes("a", 1);
   c.comes("b", 2, false);
   c.run(500ms);
-  CHECK(c.asked("a", "b").message.find("is checking its address") != std::string::npos);
+  CHECK(c.asked("a", "b").message.contains("is checking its address"));
   c.run(200ms);
   REQUIRE(c.all<verify>().size() == 1);
   c.step(verified{c.all<verify>()[0].id, "somebody else", {}});

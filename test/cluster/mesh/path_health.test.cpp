@@ -29,7 +29,7 @@ TEST_CASE("without a relay, a failing path is dialed at once, so nobody is hidde
   w.run(2min);
   CHECK(a.machine->stats().links_lost >= 10);
   CHECK(a.gaps.at("b") < 3s);
-  CHECK(a.machine->peers().front().warning.find("MTU") != std::string::npos);
+  CHECK(a.machine->peers().front().warning.contains("MTU"));
 }
 
 TEST_CASE("a node that pauses again and again has its direct links back in time") {
@@ -57,7 +57,7 @@ TEST_CASE("a node that pauses again and again has its direct links back in time"
     CHECK(paused.warnings.empty());
     for (const auto* node : nodes)
       for (const auto& text : node->warnings)
-        CHECK(text.find("link to " + paused.config.node) == std::string::npos);
+        CHECK(!text.contains("link to " + paused.config.node));
   }
 }
 
@@ -79,8 +79,7 @@ TEST_CASE("random pauses and a crash are never blamed on the network") {
     w.kill(victim);
     w.run(20s);
     for (const auto* node : nodes)
-      for (const auto& text : node->warnings)
-        CHECK(text.find("keeps failing") == std::string::npos);
+      for (const auto& text : node->warnings) CHECK(!text.contains("keeps failing"));
   }
 }
 
@@ -93,7 +92,7 @@ TEST_CASE("connections that keep being closed are reported, but not as a problem
     w.break_connections(100);
   }
   REQUIRE(a.warnings.size() == 1);
-  CHECK(a.warnings[0].find("its connections are closed") != std::string::npos);
+  CHECK(a.warnings[0].contains("its connections are closed"));
 }
 
 TEST_CASE("attempts that lose a race are only reported if that keeps happening") {
@@ -117,9 +116,7 @@ TEST_CASE("a pause does not make a node forget that a path drops large packets")
   w.run(30s);
   w.drop_large_packets(0, 1);
   w.run(2min);
-  const auto blames_path = [&] {
-    return a.machine->peers().front().warning.find("MTU") != std::string::npos;
-  };
+  const auto blames_path = [&] { return a.machine->peers().front().warning.contains("MTU"); };
   REQUIRE(w.run_until([&] { return a.links.contains("b"); }, 10s));
   REQUIRE(blames_path());
   w.pause(a);

@@ -48,7 +48,7 @@ TEST_CASE("a seed that does not respond to a hello has not refused the node") {
   while (node.peers().front().state != peer_state::handshaking) w.run(millis{1});
   w.pause(seed);
   w.run(failure_times{}.hello + millis{200});
-  REQUIRE(node.contacts().front().reason.find("did not answer") != std::string::npos);
+  REQUIRE(node.contacts().front().reason.contains("did not answer"));
   CHECK_FALSE(node.contacts().front().has_responded);
 }
 

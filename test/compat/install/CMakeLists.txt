@@ -5,9 +5,10 @@ add_test(NAME install COMMAND sh -c [[rm -rf "$0" && exec "$@" --prefix "$0"]] $
                               ${CMAKE_COMMAND} --install ${PROJECT_BINARY_DIR})
 set_tests_properties(install PROPERTIES FIXTURES_SETUP installed LABELS install)
 
-# A compiler from another directory may have an older standard library than rollcall was built with.
+# An older clang cannot compile the standard library that rollcall was built with.
 cmake_path(GET CMAKE_CXX_COMPILER PARENT_PATH compilers)
-find_program(CLANG NAMES clang++-14 clang++ PATHS ${compilers} NO_DEFAULT_PATH)
+find_program(CLANG clang++ PATHS ${compilers} NO_DEFAULT_PATH)
+find_program(CLANG clang++-22)
 
 # rollcall_consumer(<compiler> <standard> <static|shared> [CONFIGURATIONS all])
 function(rollcall_consumer compiler standard kind)
@@ -32,7 +33,7 @@ if(CLANG AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   rollcall_consumer(${CLANG} 23 shared)
   rollcall_consumer(${CLANG} 20 static CONFIGURATIONS all)
 elseif(NOT CLANG)
-  message(STATUS "no clang++ in ${compilers}: the installed library is not tested with clang")
+  message(STATUS "no clang++-22: the installed library is not tested with clang")
 endif()
 
 # The projects above build this example. The target gives script/lint its flags.
@@ -88,12 +89,10 @@ endif()
 
 # The package also works in a project that asks for old policies.
 file(CONFIGURE OUTPUT old_policies/CMakeLists.txt
-     CONTENT "cmake_minimum_required(VERSION 3.2)\nproject(x CXX)\nfind_package(rollcall REQUIRED)\n")
-if(CMAKE_VERSION VERSION_LESS 4) # later versions reject such a project
-  add_test(NAME installed_with_old_policies
-           COMMAND ${CMAKE_COMMAND} -S old_policies -B old_policies/build -Wno-dev -DCMAKE_PREFIX_PATH=${prefix})
-  set_tests_properties(installed_with_old_policies PROPERTIES FIXTURES_REQUIRED installed LABELS install)
-endif()
+     CONTENT "cmake_minimum_required(VERSION 3.5)\nproject(x CXX)\nfind_package(rollcall REQUIRED)\n")
+add_test(NAME installed_with_old_policies
+         COMMAND ${CMAKE_COMMAND} -S old_policies -B old_policies/build -DCMAKE_PREFIX_PATH=${prefix})
+set_tests_properties(installed_with_old_policies PROPERTIES FIXTURES_REQUIRED installed LABELS install)
 
 # The same without CMake.
 find_program(PKG_CONFIG pkg-config)
@@ -133,7 +132,7 @@ if(TARGET rollcall_program AND TARGET rollcall_sim AND TARGET rollcall_replay)
   set_tests_properties(installed_tools PROPERTIES FIXTURES_REQUIRED installed LABELS install)
 endif()
 
-# One clear error without C++20, which g++ 12 and clang 14 do not use by themselves.
+# One clear error without C++20, which clang does not use by itself.
 add_test(NAME headers_need_cxx20
          COMMAND ${CMAKE_CXX_COMPILER} -std=c++17 -fsyntax-only -I${PROJECT_SOURCE_DIR}/include
                  -x c++ ${PROJECT_SOURCE_DIR}/include/rollcall/rollcall.hpp)

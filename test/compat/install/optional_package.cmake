@@ -2,7 +2,7 @@
 # PREFIX has an installed rollcall. The runs share one build directory in SCRATCH.
 file(REMOVE_RECURSE ${SCRATCH})
 file(WRITE ${SCRATCH}/CMakeLists.txt [[
-  cmake_minimum_required(VERSION 3.22)
+  cmake_minimum_required(VERSION 4.4)
   project(host ${TEST_LANGUAGE})
   set(CMAKE_MODULE_PATH /own/modules)
   if(NOT CMAKE_DISABLE_FIND_PACKAGE_CAF)

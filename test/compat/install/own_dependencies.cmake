@@ -3,7 +3,7 @@ file(REMOVE_RECURSE ${SCRATCH})
 
 # configure(<commands before rollcall> <options>...)
 function(configure commands)
-  file(WRITE ${SCRATCH}/CMakeLists.txt "cmake_minimum_required(VERSION 3.22)\nproject(parent CXX)\n"
+  file(WRITE ${SCRATCH}/CMakeLists.txt "cmake_minimum_required(VERSION 4.4)\nproject(parent CXX)\n"
                                        "${commands}\nadd_subdirectory([[${SOURCE}]] rollcall)\n")
   execute_process(COMMAND ${CMAKE_COMMAND} -S ${SCRATCH} -B ${SCRATCH}/build -DCMAKE_CXX_COMPILER=${COMPILER}
                           -DCMAKE_BUILD_TYPE=Release -DCMAKE_EXPORT_COMPILE_COMMANDS=ON ${ARGN}

@@ -1,6 +1,6 @@
 # The examples of the previous release, with that release's own tests of them. `run` sets TREE (the
 # sources of that release) and INSTALLED (an installation of this tree).
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(previous LANGUAGES CXX)
 list(PREPEND CMAKE_PREFIX_PATH ${INSTALLED})
 find_package(rollcall REQUIRED COMPONENTS gateway testing OPTIONAL_COMPONENTS prometheus)
@@ -10,6 +10,7 @@ enable_testing()
 set(PROJECT_SOURCE_DIR ${TREE})
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 set(ROLLCALL_BUILD_TESTS ON)

@@ -64,7 +64,7 @@ TEST_CASE("child: closed descriptors", "[.]") {
   restore_default_actions();
   for (const int descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) ::close(descriptor);
   write_to_the_log();
-  struct stat file {};
+  struct stat file{};
   REQUIRE(::fstat(STDERR_FILENO, &file) == 0);
   CHECK(S_ISCHR(file.st_mode));
 }

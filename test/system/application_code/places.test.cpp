@@ -54,9 +54,7 @@ std::vector<place> values_in_shards() {
       {"a dispatch is written", false, later,
        [](scene& at) { return error_of(at.a.lobby.dispatch("room", bad_to_write())); }},
       {"a dispatch without a sender is written", false, later,
-       [](scene& at) {
-         return tell_tracker(at, dispatch_msg{"room", bad_to_write()});
-       },
+       [](scene& at) { return tell_tracker(at, dispatch_msg{"room", bad_to_write()}); },
        "message_lost"},
       {"a dispatch is read", true, later,
        [](scene& at) -> outcome {
@@ -79,9 +77,7 @@ std::vector<place> values_in_shards() {
          return error_of(at.a.lobby.ask<reading>("room", "target", bad_to_write()));
        }},
       {"an ask without a sender is written", false, later,
-       [](scene& at) {
-         return tell_tracker(at, ask_msg{"room", "target", bad_to_write()});
-       },
+       [](scene& at) { return tell_tracker(at, ask_msg{"room", "target", bad_to_write()}); },
        "message_lost"},
       {"an ask is read", true, later,
        [](scene& at) {

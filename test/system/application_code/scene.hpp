@@ -173,7 +173,7 @@ struct logged_lines : notes {
 
   bool has(std::string_view part, std::string_view other = {}) const {
     return std::ranges::any_of(get(), [&](const std::string& line) {
-      return line.find(part) != std::string::npos && line.find(other) != std::string::npos;
+      return line.contains(part) && line.contains(other);
     });
   }
 };

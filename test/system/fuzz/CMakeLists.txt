@@ -6,7 +6,6 @@
 if(NOT TARGET fmt::fmt)
   find_package(fmt REQUIRED)
 endif()
-set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 COMPONENTS program_options OPTIONAL_COMPONENTS json)
 
 # rollcall_fuzz(<target> [PURE] LIBS <libraries>...)

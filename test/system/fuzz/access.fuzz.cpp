@@ -41,11 +41,11 @@ void apply_rule(const std::string& text, std::string_view claims) {
   if (rules == nullptr || !rules->apply(*rights, &effects).empty()) return;
   gateway_options options;
   options.allow = {text};
-  must(explain_grant(options, *rights, effects).find(text) != text.npos, "each rule is explained");
+  must(explain_grant(options, *rights, effects).contains(text), "each rule is explained");
   must(rule_warning(text).empty() || !rules->guest(), "guests get nothing that needs a warning");
   must(rights->topics.size() + rights->literal_topics.size() <= max_rule_patterns,
        "the topics of a token are bounded");
-  if (text.find('*') == text.npos)
+  if (!text.contains('*'))
     must(!is_backend(*rights) && !rights->allows("*", right::disconnect)
              && std::none_of(rights->topics.begin(), rights->topics.end(),
                              [](const auto& x) { return x.first.ends_with('*'); }),

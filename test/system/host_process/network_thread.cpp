@@ -27,7 +27,7 @@ int main() {
   static std::atomic<bool> named_peer{false};
   rollcall::send_notices_to([](const rollcall::notice& notice) {
     std::cout << to_string(notice) << '\n';
-    const auto says = [&](const char* part) { return notice.text.find(part) != std::string::npos; };
+    const auto says = [&](const char* part) { return notice.text.contains(part); };
     if (notice.node == "a" && says("CAF's network thread")) named_cause = true;
     if (notice.what == "slow_end" && says("not confirmed by a")) named_peer = true;
   });

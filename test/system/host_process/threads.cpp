@@ -40,7 +40,7 @@ bool reports_thread_limit(caf::actor_system& system) {
   const auto message = rollcall::render(node.error());
   std::cout << message << '\n';
   return rollcall::code_of(node.error()) == rollcall::errc::limit_reached
-         && message.find("raise the thread limit") != std::string::npos;
+         && message.contains("raise the thread limit");
 }
 
 bool warns_of_missing_threads(caf::actor_system& system) {
@@ -50,8 +50,7 @@ bool warns_of_missing_threads(caf::actor_system& system) {
   const auto lobby = rollcall::start_tracker(system, {}, {.name = "lobby"}).value();
   std::string text(4096, ' ');
   const bool warned = polling::eventually([&] {
-    return ::read(log[0], text.data(), text.size()) > 0
-           && text.find("thread_limit") != std::string::npos;
+    return ::read(log[0], text.data(), text.size()) > 0 && text.contains("thread_limit");
   });
   std::cout << (warned ? "a" : "no") << " warning of missing threads\n";
   return lobby.stop() && warned;

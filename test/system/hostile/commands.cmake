@@ -1,6 +1,6 @@
 # Checks that each test command in protections.md finds a test.
 #   cmake -DPAGE=protections.md -DPROGRAMS=build/release/bin -DCATCH_VERSION=2 -P commands.cmake
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 
 set(program_H hostile)
 set(program_N net)

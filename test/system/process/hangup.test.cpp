@@ -15,7 +15,7 @@ using namespace rollcall::test;
 namespace {
 
 bool logs(const node& x, const char* part) {
-  return eventually([&] { return x.log().find(part) != std::string::npos; });
+  return eventually([&] { return x.log().contains(part); });
 }
 
 /// A node that leads the session of a terminal of its own. Its input does not come from there.

@@ -44,19 +44,16 @@ public:
   void terminate() const { process_.send_signal(SIGTERM); }
   /// Waits for the reason of the end in the log.
   bool ended_because(std::string_view why) const {
-    const bool words = why.find(' ') != std::string_view::npos; // they are quoted
+    const bool words = why.contains(' '); // they are quoted
     return heard(log_, (words ? "why=\"" : "why=") + std::string{why});
   }
-  static bool heard(int fd, std::string_view text) {
-    return read_until(fd, text).find(text) != std::string::npos;
-  }
+  static bool heard(int fd, std::string_view text) { return read_until(fd, text).contains(text); }
   /// Reads until the text comes, or to the end if it is empty.
   static std::string read_until(int fd, std::string_view text) {
     std::string all;
     std::array<char, 4096> chunk{};
     pollfd ready{fd, POLLIN, 0};
-    while ((text.empty() || all.find(text) == std::string::npos)
-           && ::poll(&ready, 1, 60'000) == 1) {
+    while ((text.empty() || !all.contains(text)) && ::poll(&ready, 1, 60'000) == 1) {
       const auto n = ::read(fd, chunk.data(), chunk.size());
       if (n <= 0) break;
       all.append(chunk.data(), static_cast<std::size_t>(n));
@@ -134,7 +131,7 @@ TEST_CASE("a program in the background of a terminal serves", "[process]") {
   ::close(hold[0]);
   const auto started = service_process::read_until(terminal, "\"ready\"");
   INFO(started);
-  CHECK(started.find("\"ready\"") != std::string::npos);
+  CHECK(started.contains("\"ready\""));
   ::close(hold[1]);
   CHECK(service_process::heard(terminal, "SIGTERM"));
   int status = 0;

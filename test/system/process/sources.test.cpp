@@ -217,7 +217,7 @@ TEST_CASE("a log in JSON has one object per line, also when a program cannot sta
   const variables set{{"ROLLCALL_LOG_FORMAT", "json"}};
   check(run({"gateway", "--no-such-option"}).err, "failed");
   check(run({"node", "--listen", "0.0.0.0:0"}).err, "failed");
-  CHECK(run({"node", "--log-format", "xml"}).err.find("use text or json") != std::string::npos);
+  CHECK(run({"node", "--log-format", "xml"}).err.contains("use text or json"));
 }
 
 TEST_CASE("a peer that leaves in order is no warning, and one that is lost is one") {

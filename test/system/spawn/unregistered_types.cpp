@@ -8,9 +8,7 @@ namespace {
 
 template <class T>
 bool names_the_remedy(const rollcall::expected<T>& result) {
-  return !result
-         && rollcall::render(result.error()).find("CAF_MAIN(caf::id_block::rollcall)")
-                != std::string::npos;
+  return !result && rollcall::render(result.error()).contains("CAF_MAIN(caf::id_block::rollcall)");
 }
 
 int caf_main(caf::actor_system& system) {

@@ -55,9 +55,8 @@ TEST_CASE_METHOD(workers, "the first ask_any of a node that was only ever alone 
   hire('b', "worker");
   net.heal();
   net.delay("a", "b", 100ms);
-  REQUIRE(net.run_until([&] {
-    return !ready_check{on['a'], net.node("a"), 0s}.missing().empty();
-  }));
+  REQUIRE(
+      net.run_until([&] { return !ready_check{on['a'], net.node("a"), 0s}.missing().empty(); }));
   CHECK(ask() == "worker");
 }
 

@@ -36,7 +36,7 @@ struct lobbies : testing::cluster {
   }
   tracker on(std::string_view node) { return *find_tracker(system(node), "lobby"); }
   std::string room(std::string_view node) { return keys(on(node).list("room")); }
-  bool has_traced(std::string_view text) const { return trace().find(text) != std::string::npos; }
+  bool has_traced(std::string_view text) const { return trace().contains(text); }
 };
 
 std::string error_of(const std::function<void()>& misuse) {
@@ -49,7 +49,7 @@ std::string error_of(const std::function<void()>& misuse) {
 }
 
 bool refuses(const std::function<void()>& misuse, std::string_view text) {
-  return error_of(misuse).find(text) != std::string::npos;
+  return error_of(misuse).contains(text);
 }
 
 TEST_CASE("one seed gives one trace, with the faults, the diffs and the events") {

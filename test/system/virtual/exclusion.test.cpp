@@ -19,7 +19,6 @@ TEST_CASE("a node warns of each tracker that its peers keep out") {
   for (const auto& name : names) {
     const auto ready = find_tracker(net.system("c"), name)->async(ready_msg{30'000});
     net.advance(30s);
-    CHECK(net.trace().find("warning node=c: the other nodes ignore the tracker " + name)
-          != std::string::npos);
+    CHECK(net.trace().contains("warning node=c: the other nodes ignore the tracker " + name));
   }
 }

@@ -267,7 +267,7 @@ TEST_CASE_METHOD(stadium, "follow_every: nothing follows a cancel") {
 TEST_CASE_METHOD(stadium, "follow_every: the interval must be positive, and may be the longest") {
   for (const auto wrong : {millis{0}, millis{-1}, millis::min()})
     CHECK(add_follower(wrong).news() == "0 bad_option;");
-  CHECK(trace().find("the interval of follow_every is 0 ms") != std::string::npos);
+  CHECK(trace().contains("the interval of follow_every is 0 ms"));
   auto& ada = add_follower(millis::max());
   enter("a");
   at(1min);
@@ -278,11 +278,11 @@ TEST_CASE_METHOD(stadium, "a selector that has a text, but selects all topics, g
   const auto& ada = add_spectator();
   follow(ada.self, a, on_all());
   at(10ms);
-  CHECK(trace().find("selects all topics") == std::string::npos);
+  CHECK(!trace().contains("selects all topics"));
   for (const auto* text : {"doc:1", "doc:2"}) follow(ada.self, a, {.text = text});
   at(20ms);
-  CHECK(trace().find(R"(selects all topics: use on_topic("doc:1"))") != std::string::npos);
-  CHECK(trace().find("doc:2") == std::string::npos);
+  CHECK(trace().contains(R"(selects all topics: use on_topic("doc:1"))"));
+  CHECK(!trace().contains("doc:2"));
 }
 
 } // namespace

@@ -110,7 +110,7 @@ TEST_CASE("a graceful stop is announced despite jitter") {
     net.await([&] { return on_b.count("room") == 1; });
     net.stop("a");
     net.await([&] { return on_b.count("room") == 0; });
-    CHECK(net.trace().find(" b lobby room: -ada@a (node_left)") != std::string::npos);
+    CHECK(net.trace().contains(" b lobby room: -ada@a (node_left)"));
   }
 }
 

@@ -20,7 +20,7 @@ struct notice_log {
   /// Counts the notices that contain both strings.
   auto count(std::string_view part, std::string_view other = {}) const {
     return std::ranges::count_if(lines, [&](const std::string& line) {
-      return line.find(part) != std::string::npos && line.find(other) != std::string::npos;
+      return line.contains(part) && line.contains(other);
     });
   }
 

@@ -81,7 +81,7 @@ TEST_CASE("page_msg: a page ends early at the size of a message, unless one key 
 
   const auto list = net.ask<presences_reply>("b", far, list_msg{"room"});
   REQUIRE(code(list) == errc::too_large);
-  CHECK(text_of(list.error()).find("page_msg") != std::string::npos);
+  CHECK(text_of(list.error()).contains("page_msg"));
   const auto local = lobby.async(page_msg{"room", {}, 1000}).get().value();
   CHECK((local.more && local.presences.size() == 83)); // 4 MiB
 

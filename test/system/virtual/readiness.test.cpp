@@ -203,7 +203,7 @@ TEST_CASE_METHOD(newcomer, "a node that cannot get ready refuses requests, and s
   start_rejected();
   const auto sent = lobby.dispatch("room", number);
   REQUIRE(code(sent) == errc::not_delivered);
-  CHECK(text_of(sent.error()).find("refuses this node") != std::string::npos);
+  CHECK(text_of(sent.error()).contains("refuses this node"));
   CHECK(elapsed() == 4500ms);
 }
 

@@ -19,16 +19,16 @@ struct node_addresses {
 struct nodes : node_addresses, testing::cluster {
   explicit nodes(std::size_t count, const limits& chosen = {}, std::uint64_t seed = 1)
       : cluster{
-          seed, count, [this, chosen](caf::actor_system& sys, const cluster_options& options) {
-            const auto actor = sys.spawn<node_impl>(options);
-            sys.registry().put(ids[options.node_name] = actor.id(), actor);
-            sys.spawn<tracker_impl>(tracker_options{.name = "lobby", .limits = chosen}, actor);
-          }} {}
+            seed, count, [this, chosen](caf::actor_system& sys, const cluster_options& options) {
+              const auto actor = sys.spawn<node_impl>(options);
+              sys.registry().put(ids[options.node_name] = actor.id(), actor);
+              sys.spawn<tracker_impl>(tracker_options{.name = "lobby", .limits = chosen}, actor);
+            }} {}
   tracker on(std::string_view name) { return *find_tracker(system(name), "lobby"); }
   cluster_node node(std::string_view name) {
     return *find_node(system(name).registry().get<node_actor>(ids.find(name)->second));
   }
-  bool has_traced(std::string_view text) const { return trace().find(text) != std::string::npos; }
+  bool has_traced(std::string_view text) const { return trace().contains(text); }
   std::string missing(std::string_view name, millis limit) {
     const auto ready = wait_until_ready(on(name), node(name), limit);
     return ready ? "" : text_of(ready.error());
@@ -41,14 +41,12 @@ TEST_CASE("a node that all peers keep out is not ready until one has room, and s
   net.advance(10s);
   net.start("c");
   net.advance(0s);
-  CHECK(net.missing("c", 30s).find("max_replicas") != std::string::npos);
+  CHECK(net.missing("c", 30s).contains("max_replicas"));
   CHECK_FALSE(net.missing("c", 30s).empty());
   std::size_t warnings = 0;
   std::istringstream trace{net.trace()};
   for (std::string line; std::getline(trace, line);)
-    if (line.find("cluster_event") != std::string::npos
-        && line.find("ignore the tracker") != std::string::npos)
-      ++warnings;
+    if (line.contains("cluster_event") && line.contains("ignore the tracker")) ++warnings;
   CHECK(warnings == 1);
   net.stop("b");
   CHECK(net.missing("c", 30s).empty());
@@ -63,12 +61,12 @@ TEST_CASE("a node whose clock was set back by over a day blames the clock") {
   net.start("b");
   net.advance(0s);
   if (behind > 24h) {
-    CHECK(net.missing("b", 30s).find("correct the clocks") != std::string::npos);
-    CHECK(net.trace().find("its previous run") != std::string::npos);
+    CHECK(net.missing("b", 30s).contains("correct the clocks"));
+    CHECK(net.trace().contains("its previous run"));
     net.skew("b", 0s);
   }
   CHECK(net.missing("b", behind > 24h ? 15s : 2s).empty());
-  CHECK(net.trace().find("rename") == std::string::npos);
+  CHECK(!net.trace().contains("rename"));
 }
 
 TEST_CASE("a node's stop returns when its peers have read its last bytes, or after a second") {

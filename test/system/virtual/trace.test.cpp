@@ -46,7 +46,7 @@ std::string printed_within_a_second(testing::cluster& net) {
 
 TEST_CASE("an exception in an actor is printed and traced, and does not reach the test") {
   traced_cluster net;
-  CHECK(net.trace().find("exception in") == std::string::npos);
+  CHECK(!net.trace().contains("exception in"));
   const auto actor = GENERATE(true, false) ? net.system("b").spawn(resident, net.on("b"))
                                            : net.system("b").spawn([](caf::event_based_actor*) {
                                                throw std::runtime_error{"oops"};

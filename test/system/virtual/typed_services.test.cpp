@@ -141,7 +141,7 @@ struct fleet {
 
 bool has(const std::string& text, std::string_view part) {
   UNSCOPED_INFO(text);
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 // -- handles ----------------------------------------------------------------------------
@@ -415,7 +415,7 @@ TEST_CASE("service: all nodes give an ID the same worker, and only needed IDs mo
   CHECK(moved_only(of_four, of_five, 'e'));
   compat::anon_send(all.desks[0].handle, caf::close_atom_v);
   const auto without_a = owners("c");
-  CHECK(without_a.find('a') == std::string::npos);
+  CHECK(!without_a.contains('a'));
   CHECK(moved_only(of_five, without_a, 'a'));
 }
 

@@ -4,7 +4,7 @@
 #
 # If a bug no longer fits, the copy has no bugs and the build goes on with a warning. With
 # -DSTRICT=ON that is an error.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 file(READ ${SOURCE}/${COPIED} original)
 set(text "${original}")
 

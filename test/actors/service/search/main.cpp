@@ -105,7 +105,7 @@ private:
 
   /// Owners and places are interchangeable, so they are first used in the order of their numbers.
   step choose_step() {
-    std::array<step, owner_count*(2 * place_count + 2) + place_count> all;
+    std::array<step, owner_count * (2 * place_count + 2) + place_count> all;
     std::size_t count = 0;
     for (std::size_t owner = 0; owner < (steps_.empty() ? 1 : owner_count); ++owner) {
       for (std::size_t place = 0; place < std::min(used_places_ + 1, place_count); ++place)

@@ -221,7 +221,7 @@ TEST_CASE("a reply waits for its link, or its caller is told", "[keys]") {
     if (const auto reply = future.get())
       ++answered;
     else
-      CHECK(rollcall::render(reply.error()).find("max_dispatch_backlog") != std::string::npos);
+      CHECK(rollcall::render(reply.error()).contains("max_dispatch_backlog"));
   }
   CHECK(answered >= 10);
   CHECK(answered < 100);
@@ -271,7 +271,7 @@ TEST_CASE("the first blocking ask of a scheduled actor is logged, and succeeds",
   notes warned;
   const notice_kinds resets_the_sink;
   rollcall::send_notices_to([&](const rollcall::notice& x) {
-    if (x.text.find("ask_msg") != std::string::npos) warned.add(x.node);
+    if (x.text.contains("ask_msg")) warned.add(x.node);
   });
   hub_node a{"a"};
   hub_node b{"b", &a};
@@ -381,7 +381,7 @@ TEST_CASE_METHOD(virtual_hubs, "resolve fails with limit_reached at max_remote_a
   for (const auto presence : a.hub.list("t"))
     if (const auto handle = a.hub.resolve(presence.who()); !handle) failure = handle.error();
   CHECK(code_of(failure) == errc::limit_reached);
-  CHECK(rollcall::render(failure).find("max_remote_actors") != std::string::npos);
+  CHECK(rollcall::render(failure).contains("max_remote_actors"));
   CHECK(a.ask("9") == "s");
 }
 
@@ -392,8 +392,8 @@ TEST_CASE_METHOD(virtual_hubs, "the error for a resolved actor's exit blames no 
       caf::actor_cast<caf::actor>(*a.hub.resolve(a.hub.list("t").to_vector()[0].who));
   kill(session);
   const auto text = rollcall::render(ask<std::string>("a", handle, std::string{}).error());
-  CHECK(text.find("the actor has exited") != std::string::npos);
-  CHECK(text.find("address") == std::string::npos);
+  CHECK(text.contains("the actor has exited"));
+  CHECK(!text.contains("address"));
 }
 
 TEST_CASE_METHOD(virtual_hubs, "a claim of an actor that has exited replaces nobody", "[keys]") {

@@ -126,7 +126,7 @@ TEST_CASE("authorizer: the advice of a denial gives only what the caller lacked"
     const auto rights = x.rights();
     const auto text = denial_text(rights, wanted, decide(rights, wanted).why);
     constexpr std::string_view option = "--allow \"";
-    if (text.find(option) == text.npos) return;
+    if (!text.contains(option)) return;
     auto rule = text.substr(text.find(option) + option.size());
     rule.pop_back();
     ++followed;

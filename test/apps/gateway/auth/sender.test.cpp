@@ -14,9 +14,9 @@ namespace {
 /// A guest in the topic `room`. A token is the name of a user.
 struct vouched_client {
   explicit vouched_client(serializer form = serializer::v2, bool asks_events = false)
-      : machine(
-          options.client, guest(), [this] { return std::to_string(++keys); },
-          {form, user, false, asks_events, std::chrono::seconds{10}, nullptr, &options, &rules}) {}
+      : machine(options.client, guest(), [this] { return std::to_string(++keys); },
+                {form, user, false, asks_events, std::chrono::seconds{10}, nullptr, &options,
+                 &rules}) {}
 
   static grant guest() {
     grant x;

@@ -197,7 +197,7 @@ std::string refusal(const std::string& secret, const std::string& key) {
 
 bool mentions(const std::string& text, const std::string& part) {
   INFO(text);
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 const std::string secret = "0123456789abcdefghijklmnopqrstuv";

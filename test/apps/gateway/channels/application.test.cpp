@@ -52,8 +52,7 @@ struct application_client {
     REQUIRE(out.size() == 1);
     id = std::get<start_tracking>(out[0]).channel;
     const auto joined = c.tracked(id, {"r", {}}, now);
-    CHECK(std::get<send_text>(joined.at(0)).text.find(R"({"key":"ada","ref":"r","lines":3})")
-          != std::string::npos);
+    CHECK(std::get<send_text>(joined.at(0)).text.contains(R"({"key":"ada","ref":"r","lines":3})"));
   }
 
   int last = 0;

@@ -102,7 +102,7 @@ TEST_CASE_METHOD(lone_channel, "client_channel: messages wait for the end of the
     CHECK_FALSE(x.on_tracked({{}, "limit_reached"}, now, out));
     x.stop(departure::left, false, out);
     REQUIRE(out.size() == 2);
-    CHECK(std::get<send_text>(out[1]).text.find("unmatched topic") != std::string::npos);
+    CHECK(std::get<send_text>(out[1]).text.contains("unmatched topic"));
   }
   CHECK(shared.early_bytes == 0);
 }

@@ -47,8 +47,7 @@ TEST_CASE_METHOD(realtime_client, "realtime: a client is tracked when it asks fo
                  "[gateway]") {
   const auto joined = say("phx_join", R"({"config":{"presence":{"key":"ada"}}})");
   REQUIRE(joined.size() == 2);
-  CHECK(std::get<send_text>(joined[0]).text.find(R"({"postgres_changes":[]})")
-        != std::string::npos);
+  CHECK(std::get<send_text>(joined[0]).text.contains(R"({"postgres_changes":[]})"));
   CHECK(std::holds_alternative<start_listening>(joined[1]));
   const auto tracked = say("presence", R"({"type":"presence","event":"track","payload":{"n":1}})");
   REQUIRE(tracked.size() == 1);

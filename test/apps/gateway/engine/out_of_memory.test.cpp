@@ -132,8 +132,8 @@ TEST_CASE("out of memory: exceptions of the event loop are counted, and each is 
   }
   CHECK(a.logic->count.internal_errors == 4);
   REQUIRE(a.warnings.size() == 2);
-  CHECK(a.warnings[0].find("out of memory") != std::string::npos);
-  CHECK(a.warnings[1].find("map::at") != std::string::npos);
+  CHECK(a.warnings[0].contains("out of memory"));
+  CHECK(a.warnings[1].contains("map::at"));
 }
 
 } // namespace rig

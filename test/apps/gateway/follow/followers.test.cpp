@@ -219,7 +219,7 @@ TEST_CASE("follow: a prefix loses the topics of removals, up to a limit", "[gate
   for (const auto* topic : {"room", "room", "hall"}) f.all.remove(topic, "ada", f.now);
   CHECK(x.subscriptions == 2);
   f.all.on_state(x.id, 0, state_events({followed("bob", 1)}, {}, {"room"}), f.now);
-  CHECK(x.unread.find("\nid: removed.cm9vbQ\n\n") != std::string::npos);
+  CHECK(x.unread.contains("\nid: removed.cm9vbQ\n\n"));
   CHECK(f.read(x) == event_names{"reset removed", "synced"});
 
   followed_topics next{"ro", true};

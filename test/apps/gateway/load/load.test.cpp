@@ -280,7 +280,7 @@ TEST_CASE("load: events of the backend are published in small parts, and in orde
   CHECK(done);
   REQUIRE(ada.frames.size() == 2000);
   for (std::size_t i = 0; i < 2000; ++i)
-    REQUIRE(ada.frames[i].find("\"n\":" + std::to_string(i) + ",") != std::string::npos);
+    REQUIRE(ada.frames[i].contains("\"n\":" + std::to_string(i) + ","));
 }
 
 TEST_CASE("load: the queue of the backend is limited in bytes and in time") {

@@ -58,7 +58,7 @@ TEST_CASE("bans: a starting gateway waits for a peer that announces some, but no
     CHECK_FALSE(is_open());
     b.advance(100ms);
     CHECK(is_open());
-    CHECK(b.warnings.at(0).find("has not sent its bans") != std::string::npos);
+    CHECK(b.warnings.at(0).contains("has not sent its bans"));
   }
 }
 
@@ -87,7 +87,7 @@ TEST_CASE("bans: a gateway without room says so, and gets the rest when it has r
   small.meet(a);
   exchange_bans(a, small);
   CHECK_FALSE(small.logic->is_banned({}, "bob"));
-  CHECK(small.warnings.at(0).find("no room for more bans") != std::string::npos);
+  CHECK(small.warnings.at(0).contains("no room for more bans"));
   for (auto* x : {&a, &small}) {
     x->wall_clock += 1min;
     x->advance(1min);
@@ -158,7 +158,7 @@ TEST_CASE("bans: realtime-js also gets a system error if its renewal is refused"
   ada.push("realtime:r", "access_token", R"({"access_token":"none"})");
   a.advance(1s);
   CHECK(ada.count(R"("extension":"system","channel":"r","reason":"demoted")") == 1);
-  CHECK(ada.frames.back().find("phx_close") != std::string::npos);
+  CHECK(ada.frames.back().contains("phx_close"));
 }
 
 TEST_CASE("bans: one overtakes a request that waits for the application or for the tracker") {

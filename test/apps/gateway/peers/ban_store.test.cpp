@@ -55,7 +55,7 @@ TEST_CASE_METHOD(gateway_with_file,
   CHECK(responses.empty());
   a.advance(1ms);
   CHECK(responses == "unsaved ");
-  CHECK(a.warnings.at(0).find("not responded within 5 s: correct that") != std::string::npos);
+  CHECK(a.warnings.at(0).contains("not responded within 5 s: correct that"));
   CHECK_FALSE(a.logic->waits_for_peers());
   a.disk_hangs = false;
   a.hanging_operation();
@@ -71,7 +71,7 @@ TEST_CASE_METHOD(gateway_with_file, "ban store: a failed write is logged once, a
   CHECK(responses == "unsaved unsaved unsaved ");
   CHECK(a.appended_bytes == 3 * ban_file::lines_of({{"ada", "", 0s, 1h, 1h}}).size());
   REQUIRE(a.warnings.size() == 1);
-  CHECK(a.warnings[0].find(a.disk_error) != std::string::npos);
+  CHECK(a.warnings[0].contains(a.disk_error));
   a.disk_error.clear();
   SECTION("by itself") { a.advance(5s); }
   SECTION("at the next ban") {

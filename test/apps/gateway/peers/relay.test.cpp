@@ -193,7 +193,7 @@ TEST_CASE("relay: forwarded POSTs whose responses are not confirmed are limited"
   CHECK(refused == 1);
   CHECK(listener.count("line") == 0);
   REQUIRE(b.warnings.size() == 1);
-  CHECK(b.warnings.front().find("rejects further POSTs") != std::string::npos);
+  CHECK(b.warnings.front().contains("rejects further POSTs"));
 
   a.deliver_to(b); // the confirmations
   post(R"([1,3,"room","line",{}])");

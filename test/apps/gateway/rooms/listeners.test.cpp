@@ -12,7 +12,7 @@ struct recorded_line final : transport {
   void send(const outgoing& x) override { text += x.body ? x.head + *x.body : x.head; }
   void close(std::uint16_t, const std::string&) override {}
   waiting_bytes waiting() const noexcept override { return unread; }
-  bool has(std::string_view part) const { return text.find(part) != std::string::npos; }
+  bool has(std::string_view part) const { return text.contains(part); }
 
   std::string text;
   waiting_bytes unread;

@@ -40,7 +40,7 @@ struct paged_room {
     reader.frames.clear();
   }
   bool last_has(std::string_view text) const {
-    return !reader.frames.empty() && reader.frames.back().find(text) != std::string::npos;
+    return !reader.frames.empty() && reader.frames.back().contains(text);
   }
 
   host a;

@@ -69,11 +69,11 @@ TEST_CASE("room: a listener that is behind keeps nobody else from the real ref o
   name = "Robert";
   track("bob");
   const auto wanted = R"("joins":{"bob":{"metas":[{"name":"Robert","phx_ref":")" + first_tab + '"';
-  CHECK(ada.frames.back().find(wanted) != std::string::npos);
+  CHECK(ada.frames.back().contains(wanted));
   CHECK(slow.count("Robert") == 0);
   slow.read_all();
   a.advance(1s);
-  CHECK(slow.frames.back().find(wanted) != std::string::npos);
+  CHECK(slow.frames.back().contains(wanted));
 }
 
 } // namespace rig

@@ -117,8 +117,8 @@ TEST_CASE("backpressure: a request of the backend does not wait behind one of a 
   CHECK(backend.read(12) == "HTTP/1.1 202");
   const auto before = read_through(listener, "alert");
   CHECK(before.ends_with("alert"));
-  CHECK(before.find("chat") != std::string::npos);
-  CHECK(before.find("last_chat") == std::string::npos);
+  CHECK(before.contains("chat"));
+  CHECK(!before.contains("last_chat"));
 }
 
 // A gateway sends at most 1 MiB to another one without an acknowledgement.

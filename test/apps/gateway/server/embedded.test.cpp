@@ -80,8 +80,8 @@ TEST_CASE_METHOD(host_program, "embedded: every handler may throw anything", "[g
   options.departed = [&](std::uint64_t, std::string_view) { throw caf::error{error}; };
   const auto& where = start();
   CHECK_FALSE(page(where, "throw=1").connected());
-  CHECK(get(where, "/ready").find(" 503 ") != std::string::npos);
-  CHECK(get(where, "/metrics").find("# more_metrics has thrown") != std::string::npos);
+  CHECK(get(where, "/ready").contains(" 503 "));
+  CHECK(get(where, "/metrics").contains("# more_metrics has thrown"));
   page ada(where, "");
   ada.push("bad", "phx_join", "{}");
   CHECK(ada.hears({R"("bad")", "internal"}));
@@ -92,7 +92,7 @@ TEST_CASE_METHOD(host_program, "embedded: every handler may throw anything", "[g
   server->stop();
   for (const std::string name : {"authorize", "unready", "joins", "events", "fetch", "departed"}) {
     INFO(name);
-    CHECK(warnings.find("`" + name + "` of the application threw") != std::string::npos);
+    CHECK(warnings.contains("`" + name + "` of the application threw"));
   }
 }
 
@@ -138,7 +138,7 @@ TEST_CASE_METHOD(host_program, "embedded: senders and claims in metas work with 
   options.allow = {"read on *"};
   const auto both = web::server::start(system, *guests, {}, options);
   REQUIRE_FALSE(both);
-  CHECK(rollcall::render(both.error()).find("no effect with `authorize`") != std::string::npos);
+  CHECK(rollcall::render(both.error()).contains("no effect with `authorize`"));
 }
 
 TEST_CASE_METHOD(host_program,
@@ -239,8 +239,8 @@ TEST_CASE_METHOD(host_program, "embedded: a drain turns /ready off, and moves th
   ada.push("room", "phx_join", R"({"key":"ada"})");
   REQUIRE(ada.hears({"presence_state"}));
   REQUIRE(guests->drain(std::chrono::minutes{1}));
-  CHECK(get(server->address(), "/ready").find("the node is draining") != std::string::npos);
-  CHECK(get(server->address(), "/health").find(" 200 ") != std::string::npos);
+  CHECK(get(server->address(), "/ready").contains("the node is draining"));
+  CHECK(get(server->address(), "/health").contains(" 200 "));
   ada.end();
   CHECK_FALSE(page(server->address(), "").connected());
   CHECK(guests->count("room") == 1);
@@ -302,7 +302,7 @@ TEST_CASE_METHOD(host_program,
   CHECK(!server->remove("room", "ada"));
   CHECK(rollcall::code_of(server->remove("room", "")) == rollcall::errc::bad_key);
   REQUIRE(ada.hears({"phx_close"}));
-  CHECK(server->metrics().find("rollcall_gateway_broadcasts_total 200\n") != std::string::npos);
+  CHECK(server->metrics().contains("rollcall_gateway_broadcasts_total 200\n"));
   server->stop();
   for (int n = 0; n < 200; ++n) REQUIRE(ada.hears({("\"n\":" + std::to_string(n) + ",").c_str()}));
 }
@@ -338,11 +338,11 @@ TEST_CASE_METHOD(host_program, "embedded: a gateway whose tracker has exited sen
   ada.end();
   for (const auto* path : {"/ready", "/api/topics/room", "/socket/longpoll"}) {
     const auto response = get(where, path);
-    CHECK(response.find(" 503 ") != std::string::npos);
-    CHECK(response.find("the tracker has exited") != std::string::npos);
+    CHECK(response.contains(" 503 "));
+    CHECK(response.contains("the tracker has exited"));
   }
   server->stop();
-  CHECK(warnings.find("the tracker has exited") != std::string::npos);
+  CHECK(warnings.contains("the tracker has exited"));
 }
 
 TEST_CASE_METHOD(host_program, "embedded: a gateway whose actor has died sends everybody away",
@@ -355,10 +355,10 @@ TEST_CASE_METHOD(host_program, "embedded: a gateway whose actor has died sends e
   caf::anon_send_exit(web::server_access::actors_of(*server).at(which), caf::exit_reason::kill);
   ada.end();
   for (const auto* path : {"/health", "/ready", "/api/topics/room", "/socket/longpoll"})
-    CHECK(get(where, path).find(" 503 ") != std::string::npos);
+    CHECK(get(where, path).contains(" 503 "));
   CHECK(server->missing_presences() == "an actor of the gateway has died");
   server->stop();
-  CHECK(warnings.find("has died") != std::string::npos);
+  CHECK(warnings.contains("has died"));
 }
 
 TEST_CASE_METHOD(host_program, "embedded: the gateway's actors ignore stray messages and errors",
@@ -394,7 +394,7 @@ TEST_CASE_METHOD(host_program, "embedded: a ban closes her channel, and holds un
   CHECK_FALSE(server->ban("bob", 1h));
   CHECK_FALSE(server->ban("eve", 1h));
   CHECK_FALSE(server->unban("eve"));
-  CHECK(server->metrics().find("\nrollcall_gateway_bans 1\n") != std::string::npos);
+  CHECK(server->metrics().contains("\nrollcall_gateway_bans 1\n"));
   CHECK(joins(where, R"("ok")"));
   CHECK(rollcall::code_of(server->ban("ada", 25h)) == rollcall::errc::bad_option);
   CHECK(rollcall::code_of(server->ban("room:*", "ada", 1h)) == rollcall::errc::bad_topic);
@@ -403,7 +403,7 @@ TEST_CASE_METHOD(host_program, "embedded: a ban closes her channel, and holds un
   CHECK(rollcall::code_of(server->ban("ada", 1h)) == rollcall::errc::shutting_down);
   server.reset();
   start(); // The stop has waited for the file.
-  CHECK(server->metrics().find("\nrollcall_gateway_bans 1\n") != std::string::npos);
+  CHECK(server->metrics().contains("\nrollcall_gateway_bans 1\n"));
   server.reset();
   std::filesystem::remove_all(options.state_directory);
 }
@@ -428,14 +428,14 @@ TEST_CASE_METHOD(host_program, "embedded: keys and topics that are not UTF-8 sta
                                  names[3]};
   for (const std::string path : {"/api/topics/room", "/api/topics"}) {
     std::string all, after;
-    for (int pages = 0; all.find(R"("next":null)") == std::string::npos; ++pages) {
+    for (int pages = 0; !all.contains(R"("next":null)"); ++pages) {
       REQUIRE(pages < 10);
       const auto response = get(where, (path + "?limit=1&after=").append(after));
       const auto next = response.rfind(R"("next":)");
       all += response.substr(0, next + 11);
       after = response.substr(next + 8, response.rfind('"') - next - 8);
     }
-    for (const auto& x : spelled) CHECK(all.find('"' + x + '"') != std::string::npos);
+    for (const auto& x : spelled) CHECK(all.contains('"' + x + '"'));
   }
   page tab(where, "");
   tab.push("room", "phx_join", "{}");

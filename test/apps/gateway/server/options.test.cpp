@@ -44,7 +44,7 @@ TEST_CASE_METHOD(optioned_gateway,
   const auto* const length = "Content-Length: 3000\r\n\r\n";
   CHECK(status_of("POST /api/nothing", length + std::string(3000, ' ')) == "404");
   CHECK(status_of("POST /api/nothing", "Content-Length: 3001\r\n\r\n") == "413");
-  CHECK(get(server->address(), "/api/nothing").find(R"("error":"not_found")") != std::string::npos);
+  CHECK(get(server->address(), "/api/nothing").contains(R"("error":"not_found")"));
 }
 
 TEST_CASE_METHOD(optioned_gateway, "options: the window of diffs must begin before it ends",

@@ -197,7 +197,7 @@ TEST_CASE("server: what a handler throws is told once, and clients go on", "[gat
   p.web->stop();
   const auto count = [&](const char* what) {
     return std::count_if(told.begin(), told.end(),
-                         [&](const std::string& x) { return x.find(what) != std::string::npos; });
+                         [&](const std::string& x) { return x.contains(what); });
   };
   CHECK(count("`authorize` of the application threw an exception: no name") == 1);
   CHECK(count("`fetch` of the application threw an exception: no database") == 1);
@@ -207,7 +207,7 @@ TEST_CASE("server: its functions may be called by handlers, and by several threa
   program p;
   std::atomic<bool> counted{false};
   p.options.events = [&](const request& x, const answer& to) {
-    counted = p.web->metrics().find("rollcall_gateway_connections") != std::string::npos;
+    counted = p.web->metrics().contains("rollcall_gateway_connections");
     if (x.event == "close") p.web->stop();
     to.ok();
   };

@@ -36,8 +36,7 @@ TEST_CASE_METHOD(slow_application, "handlers: an event without an answer is reje
   a.advance(1ms);
   REQUIRE(ada.frames.size() == 3);
   auto frame = ada.frames.begin();
-  for (const auto* text : {"timed_out", R"("ok")", "overloaded"})
-    CHECK((frame++)->find(text) != std::string::npos);
+  for (const auto* text : {"timed_out", R"("ok")", "overloaded"}) CHECK((frame++)->contains(text));
   CHECK_FALSE(a.logic->handlers.delays_stop());
   asked.at(0).pass();
   a.advance(1s);

@@ -25,7 +25,7 @@ TEST_CASE("session: events during a join follow its reply, and those over the li
   REQUIRE(ada.frames.size() == 4);
   auto frame = ada.frames.begin();
   for (const auto* text : {"phx_reply", R"("n":0)", R"("n":1)", R"("missed":3)"})
-    CHECK((frame++)->find(text) != std::string::npos);
+    CHECK((frame++)->contains(text));
   CHECK(eve->count("news") == 0);
 }
 

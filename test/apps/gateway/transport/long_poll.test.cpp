@@ -133,7 +133,7 @@ TEST_CASE("long poll: a client that joins after a link flap is asked to poll, an
   a.answer_one();
   a.advance(1s);
   polls.poll(token, take);
-  CHECK(received.find("news") != received.npos);
+  CHECK(received.contains("news"));
 }
 
 TEST_CASE("long poll: a client may restore all its channels at once, but only once") {

@@ -75,8 +75,8 @@ TEST_CASE("socket: presences and heartbeats wait behind one window of events, ho
     a.advance(1s);
     phone.push("phoenix", "heartbeat");
     const auto text = phone.receive(window);
-    CHECK(text.find(joined.key) != std::string::npos);
-    CHECK(text.find("phx_reply") != std::string::npos);
+    CHECK(text.contains(joined.key));
+    CHECK(text.contains("phx_reply"));
   }
 }
 
@@ -101,7 +101,7 @@ TEST_CASE("socket: a removal follows the events of its topic, and delays no othe
   a.advance(1s);
   const auto text = phone.receive(1'000'000);
   CHECK(text.find("presence_state") < a.logic->capacity.line_window + 1000);
-  CHECK(text.find(R"("n":2999)") != std::string::npos);
+  CHECK(text.contains(R"("n":2999)"));
   CHECK(text.ends_with(R"("phx_close",{}])"));
 }
 

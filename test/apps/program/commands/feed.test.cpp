@@ -109,7 +109,7 @@ TEST_CASE("a feed that has fallen behind still reports the visit that a command 
   text.resize(std::fread(text.data(), 1, text.size(), file.get()));
   std::istringstream lines{text};
   for (std::string line; std::getline(lines, line);) {
-    if (line.find(R"("topic":"room")") == std::string::npos) continue;
+    if (!line.contains(R"("topic":"room")")) continue;
     const auto event = boost::json::parse(line);
     diffs += "+" + std::to_string(event.at("joins").as_array().size()) + "-"
              + std::to_string(event.at("leaves").as_array().size()) + " ";

@@ -1,5 +1,5 @@
 # The README's program and a test on a virtual cluster, with the package of Conan or of vcpkg.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(conan_test LANGUAGES CXX)
 find_package(rollcall REQUIRED COMPONENTS testing)
 get_target_property(library rollcall::rollcall ALIASED_TARGET)

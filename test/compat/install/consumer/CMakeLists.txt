@@ -1,5 +1,5 @@
 # A project of a user, which finds rollcall by find_package.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES CXX)
 find_package(rollcall 0.1 REQUIRED COMPONENTS simulation testing)
 enable_testing()

@@ -1,6 +1,6 @@
 # A project that fetches rollcall and CAF. The tests set FETCHCONTENT_SOURCE_DIR_ROLLCALL and
 # FETCHCONTENT_SOURCE_DIR_CAF, so nothing is downloaded.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(fetch LANGUAGES CXX)
 set(ORDER caf rollcall CACHE STRING "")
 include(FetchContent)

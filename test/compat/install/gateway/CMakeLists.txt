@@ -1,5 +1,5 @@
 # A project of a user with a gateway of its own.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(gateway_consumer LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 20)
 find_package(rollcall REQUIRED COMPONENTS gateway)

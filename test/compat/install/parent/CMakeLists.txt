@@ -1,6 +1,6 @@
 # A project that builds rollcall as a subdirectory, in C++23, and exports a library
 # that links it. The test sets FETCHCONTENT_SOURCE_DIR_ROLLCALL, so nothing is downloaded.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(parent VERSION 1.0 LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 23)
 set(ROLLCALL_BUILD_SIMULATION ON)

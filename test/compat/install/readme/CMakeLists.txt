@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(hello LANGUAGES CXX)
 find_package(rollcall 1.0 REQUIRED)
 add_executable(hello hello.cpp)

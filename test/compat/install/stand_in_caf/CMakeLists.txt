@@ -1,6 +1,6 @@
 # The targets and the version of CAF 1.1.0, as a project that fetches CAF sees them, without any code.
 # The tests only configure it.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(CAF VERSION 1.1.0 LANGUAGES CXX)
 set(CAF_VERSION ${PROJECT_VERSION} CACHE INTERNAL "")
 foreach(part core io)

@@ -30,8 +30,7 @@ public:
       for (const auto& [key, owner] : owners) {
         ask(*home, key);
         const auto& last = requests_.back();
-        const auto& wanted = owner; // clang 14 cannot capture a structured binding.
-        run_.await([&] { return last.result == errc::none && last.receiver == wanted; }, 1s,
+        run_.await([&] { return last.result == errc::none && last.receiver == owner; }, 1s,
                    "at rest, the owner of a key does not reply");
       }
     }

@@ -238,7 +238,7 @@ private:
   void check_end() {
     // A dispatch is lost with its link, and a peer that resumes may replace a relayed one.
     auto receivers = peers_;
-    if (net_->trace().find("a direct link replaces the relayed one") != std::string::npos
+    if (net_->trace().contains("a direct link replaces the relayed one")
         && situation_ == situation::hung_peer)
       receivers.erase("c");
     for (const auto& one : letters_) {

@@ -83,9 +83,7 @@ caf::behavior show::play(caf::event_based_actor* self, player& me) {
           [&me](const state_msg& state) {
             for (const auto& one : state.presences) me.listed.insert(one.key);
           },
-          [this, &me](std::uint64_t number) {
-            note(me, {number, news::message});
-          },
+          [this, &me](std::uint64_t number) { note(me, {number, news::message}); },
           [&me](std::int32_t heard_of) { me.hearsay.emplace(heard_of, me.received); },
           [this, &me](const count_reply& reply) {
             if (note_reply(me, {action::count}) >= me.follows_from)
@@ -94,9 +92,7 @@ caf::behavior show::play(caf::event_based_actor* self, player& me) {
           },
           [this, &me](const track_reply&) { note_reply(me, {action::join}); },
           [this, &me](const update_reply&) { note_reply(me, {action::update}); },
-          [this, &me](const presences_reply&) {
-            note_reply(me, {action::list, action::lookup});
-          },
+          [this, &me](const presences_reply&) { note_reply(me, {action::list, action::lookup}); },
           [this, &me](const ask_reply&) { note_reply(me, {action::ask}, news::late_reply); },
           [this, &me](const dispatch_reply&) {
             note_reply(me, {action::broadcast, action::announcement, action::whisper},
