@@ -2,10 +2,8 @@
 //
 //     stayPresent(gatewayUrl, "devices", { key: "pump", meta: { on: true } })
 export async function stayPresent(url, topic, presence) { // presence: { key, meta }
-  const send = (method, path, body) => new Promise((resolve, reject) => {
-    setTimeout(reject, 10_000, new Error("no response")) // Node.js 18 can lose a request, and its abort
-    fetch(url + path, { method, body: JSON.stringify(body), signal: AbortSignal.timeout(10_000) }).then(resolve, reject)
-  })
+  const send = (method, path, body) =>
+    fetch(url + path, { method, body: JSON.stringify(body), signal: AbortSignal.timeout(10_000) })
   let lease = null
   for (;;) {
     let pause = 1000 // after an error or a warning

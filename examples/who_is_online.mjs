@@ -2,10 +2,7 @@
 export async function whoIsOnline(topic) {
   const url = new URL(`http://127.0.0.1:4000/api/topics/${encodeURIComponent(topic)}`), users = new Set()
   for (;;) {
-    const response = await new Promise((resolve, reject) => {
-      const timer = setTimeout(reject, 10_000, new Error("no response")) // Node.js 18 can lose a request
-      fetch(url).then(resolve, reject).finally(() => clearTimeout(timer))
-    })
+    const response = await fetch(url, { signal: AbortSignal.timeout(10_000) })
     if (!response.ok) throw new Error(await response.text())
     const { presences, next } = await response.json()
     for (const { key } of presences) users.add(key)

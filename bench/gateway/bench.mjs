@@ -9,7 +9,6 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { createInterface } from "node:readline"
-import { fileURLToPath } from "node:url"
 import WebSocket from "ws"
 
 const args = process.argv.slice(2)
@@ -141,7 +140,7 @@ for (const [name, run] of Object.entries(benches)) {
   if (only.length && !only.includes(name)) continue
   for (const start of [
     () => Server.start("rollcall", program, ["gateway", "--name", "a", "--max-connections", "20000", "--log-level", "error"]),
-    () => Server.start("socket.io", process.execPath, [fileURLToPath(new URL("socketio_server.mjs", import.meta.url))]),
+    () => Server.start("socket.io", process.execPath, [import.meta.dirname + "/socketio_server.mjs"]),
   ]) {
     const server = await start()
     try { await run(server) } finally { await server.stop() }

@@ -8,10 +8,7 @@ async function* events() {
     const url = "http://127.0.0.1:4000/api/changes?topic=online" // append a fresh backend token
     const request = new AbortController(), watchdog = setTimeout(() => request.abort(), 45_000)
     try {
-      const response = await new Promise((resolve, reject) => {
-        setTimeout(reject, 5000, new Error("no response")) // Node.js 18 can lose a request, and its abort
-        fetch(url, { signal: request.signal }).then(resolve, reject)
-      })
+      const response = await fetch(url, { signal: request.signal })
       if (!response.ok) throw new Error(await response.text())
       let rest = ""
       for await (const text of response.body.pipeThrough(new TextDecoderStream())) {

@@ -22,12 +22,12 @@ createServer((request, response) => {
 }).listen(port, "127.0.0.1", () => console.log(`Open http://127.0.0.1:${port}`))
 
 async function call(path, options) {
-  const headers = { authorization: "Bearer " + sign({ role: "backend" }) }, timeout = new Promise((_, fail) => setTimeout(fail, 30_000, new Error("no response")))
-  const response = await Promise.race([fetch(gateway + path, { headers, ...options }), timeout]) // Node.js 18 can lose a request.
+  const response = await fetch(gateway + path, { headers: { authorization: "Bearer " + sign({ role: "backend" }) }, ...options })
   return response.ok ? response : Promise.reject(new Error(await response.text()))
 }
 const announce = (topic, text) => call(`/api/topics/${encodeURIComponent(topic)}/events`,
-  { method: "POST", body: JSON.stringify({ event: "notice", payload: { text } }) }).catch(error => console.error(error.message))
+  { method: "POST", body: JSON.stringify({ event: "notice", payload: { text } }), signal: AbortSignal.timeout(30_000) })
+  .catch(error => console.error(error.message))
 
 async function follow() {
   const input = Readable.fromWeb((await call("/api/changes?prefix=room:")).body)

@@ -249,8 +249,8 @@ describe("joins", { concurrency: 4 }, () => {
     })
 
   test("a stop serves the requests that wait for the handler, and not a slow sender", async t => {
-    let decide, response = ""
-    const decided = new Promise(resolve => { decide = resolve }), a = await school(t, { joins: () => decided, events: () => "pass" })
+    let response = ""
+    const decision = Promise.withResolvers(), a = await school(t, { joins: () => decision.promise, events: () => "pass" })
     await createLease(a, backend)
     const slow = dial(a.http.split(":")[1], "127.0.0.1").on("data", x => { response += x })
     await new Promise(resolve => slow.write("POST /api/broadcast HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n{", resolve))
@@ -259,7 +259,7 @@ describe("joins", { concurrency: 4 }, () => {
     await until(() => a.calls.joins.length === 3, "the questions")
     const stopped = a.ask("stop")
     await until(() => slow.destroyed, "the end of the slow request")
-    decide("pass")
+    decision.resolve("pass")
     assert.deepEqual(await Promise.all(requests), [200, 200, 202])
     assert.match(response, /^(HTTP\/1.1 503|$)/) // On a busy machine, it may have timed out before.
     await stopped

@@ -2,15 +2,14 @@
 import test, { describe } from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { createServer } from "node:net"
 import { gateway, member, until } from "./harness.mjs"
 import { manualFile } from "./identity.mjs"
 import { exitAfterTests, way } from "./network.mjs"
 
 exitAfterTests()
 
-// If a connection closes while Node.js 18 loads its HTTP parser, `fetch` never settles, even after an abort.
-// This has the same effect on every version.
-const loseFirstRequest = "const real = fetch; globalThis.fetch = () => { globalThis.fetch = real; return new Promise(() => {}) }\n"
 const printsAda = (_, output) => output.includes("ada")
 const recipes = [
   ["Last seen", manualFile("docs/web/last_seen.mjs"), "", printsAda],
@@ -28,8 +27,12 @@ describe("a bad start", { concurrency: true }, () => {
         t.after(() => a.stop())
         await member(a, "online", "ada")
         let connections = 0, output = "", log = "", hasExited = false
-        const front = await way(t, { route: () => isLost || connections++ > 0 ? a.http.split(":")[1] : null })
-        const code = (isLost ? loseFirstRequest : "") + recipe + call
+        const silent = createServer(socket => socket.resume().on("error", () => {})).listen(0, "127.0.0.1")
+        t.after(() => { silent.close() })
+        await once(silent, "listening")
+        const firstPort = isLost ? silent.address().port : null
+        const front = await way(t, { route: () => connections++ > 0 ? a.http.split(":")[1] : firstPort })
+        const code = recipe + call
         const child = spawn(process.execPath, ["--input-type=module", "-e", code.replace("127.0.0.1:4000", front.address)])
         t.after(() => child.kill("SIGKILL"))
         child.on("close", () => { hasExited = true })

@@ -35,8 +35,8 @@ const http = (where, bearer, path, body) => fetch(`${where.url}/api/${path}`,
   { method: body ? "POST" : "GET", body, headers: { authorization: `Bearer ${bearer}` } })
 // Returns a promise with a method that resolves it.
 function latch() {
-  let open
-  return Object.assign(new Promise(resolve => { open = resolve }), { open })
+  const { promise, resolve } = Promise.withResolvers()
+  return Object.assign(promise, { open: resolve })
 }
 
 test("the fallback of realtime-js to HTTP passes joins and events", async t => {

@@ -79,7 +79,7 @@ test("the manual's loop brings a device back after a restart of a lone gateway, 
   const args = ["--http", `127.0.0.1:${await freePort()}`, "--drain-on-terminate", "0s"]
   let a = await gateway(...args), running = true
   t.after(() => { running = false; return a.stop() })
-  const faster = (then, ms, error) => setTimeout(() => running && then(error), error ? ms : ms / 100) // only the pauses
+  const faster = (then, ms) => setTimeout(() => running && then(), ms / 100)
   const loop = manualFile("examples/stay_present.mjs")
   const stayPresent = new Function("setTimeout", "console", loop + "return stayPresent")(faster, { error() {} })
   const deleted = "/api/leases/" + (await ask(a, "POST", "/api/topics/devices/presences", { ttl: "10min" })).lease

@@ -124,7 +124,6 @@ test("the dashboard's channel joins again after its subscription was rejected", 
   const a = await gateway("--max-subscriptions", "1")
   const source = await (await fetch(a.url + "/channel.js")).text()
   const { Socket } = await import("data:text/javascript," + encodeURIComponent(source))
-  globalThis.WebSocket ??= WebSocket
   const socket = new Socket(`ws://${a.http}/socket/websocket?vsn=2.0.0`)
   socket.connect = () => {}
   const [first, second] = ["first", "second"].map(topic => socket.channel(topic, { track: false }))

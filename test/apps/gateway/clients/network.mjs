@@ -39,7 +39,7 @@ export async function balancer(t, gateways) {
   })
   server.listen(0, "127.0.0.1")
   await once(server, "listening")
-  t.after(() => { server.closeAllConnections?.(); server.close() })
+  t.after(() => { server.closeAllConnections(); server.close() })
   return `127.0.0.1:${server.address().port}`
 }
 

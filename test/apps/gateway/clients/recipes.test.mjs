@@ -107,11 +107,10 @@ test("supabase-js joins with the token of another client's session", async t => 
   const a = await gateway("--jwt-secret-file", file(secret), "--allow", "read, track on realtime:*")
   const session = { access_token: token({ sub: "ada", exp: Math.floor(Date.now() / 1000) + 3600 }, { secret }) }
   const project = { auth: { getSession: async () => ({ data: { session } }) } }
-  const createInNode = (url, key, options) => createClient(url, key, { ...options, realtime: { transport: WebSocket } })
   const code = manualBlocks("supabase-js", "web/browsers.md")[0].replace("127.0.0.1:4000", a.http)
   const recipe = new Function(`return async (createClient, supabase, show) => { ${code} return gateway }`)()
   let online
-  const client = await recipe(createInNode, project, keys => { online = keys.join() })
+  const client = await recipe(createClient, project, keys => { online = keys.join() })
   t.after(() => client.realtime.disconnect())
   await until(() => online === "ada", "ada is listed")
 })

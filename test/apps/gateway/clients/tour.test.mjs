@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Socket } from "phoenix"
-import { Presence, Program, WebSocket, freePort, join, until, within } from "./harness.mjs"
+import { Presence, Program, freePort, join, until, within } from "./harness.mjs"
 import { manualBlocks, manualFile } from "./identity.mjs"
 import { way } from "./network.mjs"
 import { languages, lastSeenReader } from "./readers.mjs"
@@ -82,12 +82,9 @@ class Tour {
   }
   openPage(id) {
     const script = printed("Quickstart", "first-steps").match(/phoenix\.mjs"\n([^]*)<\/script>/)[1].replace("127.0.0.1:4000", this.front.address)
-    class PageSocket extends Socket {
-      constructor(url, options) { super(url, { ...options, transport: WebSocket }) }
-    }
     const key = id.split("/")[0], element = {}
     const page = new Function("Socket", "Presence", "prompt", "document", `${script}${printed("Set a status", "browsers")}return { socket, update }`)(
-      PageSocket, Presence, () => key, { querySelector: () => element })
+      Socket, Presence, () => key, { querySelector: () => element })
     join(page.socket, "lobby", { key }) // Its user also plays a match.
     this.t.after(() => page.socket.disconnect())
     this.tabs.set(id, { page, element, status: "busy" })
