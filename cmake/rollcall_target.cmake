@@ -8,6 +8,8 @@ function(rollcall_target target)
     # g++ reports a use after free that cannot happen when it inlines CAF 1.x's reference counting.
     target_compile_options(${target} PRIVATE -Wno-use-after-free)
   endif()
+  # The macros of CAF and Catch2 use __COUNTER__.
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)
   if(ROLLCALL_WERROR)
     target_compile_options(${target} PRIVATE -Werror)
   endif()

@@ -19,6 +19,8 @@ endif()
 add_library(rollcall_test_main INTERFACE)
 target_link_libraries(rollcall_test_main INTERFACE Catch2::Catch2WithMain)
 target_include_directories(rollcall_test_main INTERFACE ${PROJECT_SOURCE_DIR})
+# clang warns inside RapidCheck, which uses std::aligned_storage.
+target_compile_options(rollcall_test_main INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 target_compile_definitions(rollcall_test_main INTERFACE CATCH_CONFIG_FAST_COMPILE
                            ROLLCALL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
