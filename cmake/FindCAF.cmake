@@ -109,6 +109,11 @@ if(NOT TARGET CAF::core)
     endif()
   endforeach()
   target_link_libraries(CAF::core INTERFACE Threads::Threads)
+  # CAF 0.17 dereferences a null pointer to an empty tuple when it spawns a function without arguments.
+  # libstdc++ would detect that in code that is not optimized, and abort.
+  if(CAF_VERSION VERSION_LESS 1)
+    target_compile_definitions(CAF::core INTERFACE _GLIBCXX_NO_ASSERTIONS)
+  endif()
   target_link_libraries(CAF::io INTERFACE CAF::core)
   if(TARGET CAF::openssl)
     find_package(OpenSSL REQUIRED)

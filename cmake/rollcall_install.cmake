@@ -39,6 +39,9 @@ cmake_path(APPEND pc_root "${CMAKE_INSTALL_INCLUDEDIR}" OUTPUT_VARIABLE pc_inclu
 if(ROLLCALL_FIRST_TYPE_ID)
   set(pc_definitions " -DROLLCALL_FIRST_TYPE_ID=${ROLLCALL_FIRST_TYPE_ID}")
 endif()
+if(CAF_VERSION VERSION_LESS 1)
+  string(APPEND pc_definitions " -D_GLIBCXX_NO_ASSERTIONS") # see FindCAF.cmake
+endif()
 # CAF has no pkg-config file, so ours names its directories if the compiler does not search them.
 get_target_property(caf_is_installed CAF::core IMPORTED)
 if(caf_is_installed AND CAF_HEADERS AND NOT CAF_HEADERS IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES)

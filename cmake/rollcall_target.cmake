@@ -102,32 +102,20 @@ function(rollcall_unoptimized target)
   endif()
 endfunction()
 
-# rollcall_spawn_flags(<var>): the flags for tests and examples that spawn a function without arguments.
-# CAF 0.17 then dereferences a null pointer to an empty tuple, which libstdc++ detects unless
-# the code is optimized.
-function(rollcall_spawn_flags var)
-  set(${var} "" PARENT_SCOPE)
-  if(CAF_VERSION VERSION_LESS 1)
-    set(${var} -D_GLIBCXX_NO_ASSERTIONS PARENT_SCOPE)
-  endif()
-endfunction()
-
 # rollcall_light(<target>): for a program that includes rollcall/rollcall.hpp and computes little. A
 # release build does not optimise it, and reads this header, with all of CAF, once for all of them.
 function(rollcall_light target)
-  rollcall_spawn_flags(flags)
   if(NOT TARGET rollcall_header)
     set(empty ${PROJECT_BINARY_DIR}/generated/empty.cpp)
     file(CONFIGURE OUTPUT ${empty} CONTENT "// for CMake, which compiles headers for targets with sources\n")
     add_library(rollcall_header OBJECT EXCLUDE_FROM_ALL ${empty})
     target_link_libraries(rollcall_header PRIVATE rollcall::rollcall)
     rollcall_target(rollcall_header)
-    target_compile_options(rollcall_header PRIVATE -fPIE ${flags}) # as the programs
+    target_compile_options(rollcall_header PRIVATE -fPIE) # as the programs
     rollcall_unoptimized(rollcall_header)
     target_precompile_headers(rollcall_header PRIVATE <rollcall/rollcall.hpp>)
   endif()
   rollcall_unoptimized(${target})
-  target_compile_options(${target} PRIVATE ${flags})
   target_precompile_headers(${target} REUSE_FROM rollcall_header)
 endfunction()
 
@@ -150,10 +138,6 @@ function(rollcall_tests_find_caf)
       list(APPEND changes CMAKE_PREFIX_PATH=path_list_append:${prefix})
     endif()
   endforeach()
-  rollcall_spawn_flags(flags)
-  if(flags)
-    list(APPEND changes "CXXFLAGS=string_append: ${flags}")
-  endif()
   get_directory_property(tests TESTS)
   set_property(TEST ${tests} APPEND PROPERTY ENVIRONMENT_MODIFICATION ${changes})
 endfunction()

@@ -12,6 +12,12 @@
 #include <vector>
 
 /// @cond
+#ifdef __clang__
+#  pragma clang diagnostic push
+#  pragma clang diagnostic ignored "-Wunknown-warning-option"
+#  pragma clang diagnostic ignored "-Wc2y-extensions" // CAF's macros use __COUNTER__.
+#endif
+
 // The numbers count from ROLLCALL_FIRST_TYPE_ID. CAF 1.x sends them to other processes, so a number
 // never changes, and a new type takes a free one. Those below 33 are for the messages of the links.
 
@@ -102,6 +108,9 @@ ROLLCALL_MESSAGE(123, ask_reply, content)
 ROLLCALL_TYPE(124, rollcall::dispatch_key_msg)
 ROLLCALL_TYPE(125, rollcall::dispatch_except_msg)
 
+#ifdef __clang__
+#  pragma clang diagnostic pop
+#endif
 #undef ROLLCALL_TYPE
 #undef ROLLCALL_MESSAGE
 #undef ROLLCALL_SIXTH
