@@ -7,7 +7,7 @@ set_tests_properties(install PROPERTIES FIXTURES_SETUP installed LABELS install)
 
 # An older clang cannot compile the standard library that rollcall was built with.
 cmake_path(GET CMAKE_CXX_COMPILER PARENT_PATH compilers)
-find_program(CLANG clang++ PATHS ${compilers} NO_DEFAULT_PATH)
+find_program(CLANG NAMES clang++-22 clang++ PATHS ${compilers} NO_DEFAULT_PATH)
 find_program(CLANG clang++-22)
 
 # rollcall_consumer(<compiler> <standard> <static|shared> [CONFIGURATIONS all])
