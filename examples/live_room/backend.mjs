@@ -22,12 +22,12 @@ createServer((request, response) => {
 }).listen(port, "127.0.0.1", () => console.log(`Open http://127.0.0.1:${port}`))
 
 async function call(path, options) {
-  const response = await fetch(gateway + path, { headers: { authorization: "Bearer " + sign({ role: "backend" }) }, ...options })
+  const request = new AbortController(), timer = setTimeout(() => request.abort(), 30_000) // until the response begins
+  const response = await fetch(gateway + path, { headers: { authorization: "Bearer " + sign({ role: "backend" }) }, signal: request.signal, ...options }).finally(() => clearTimeout(timer))
   return response.ok ? response : Promise.reject(new Error(await response.text()))
 }
 const announce = (topic, text) => call(`/api/topics/${encodeURIComponent(topic)}/events`,
-  { method: "POST", body: JSON.stringify({ event: "notice", payload: { text } }), signal: AbortSignal.timeout(30_000) })
-  .catch(error => console.error(error.message))
+  { method: "POST", body: JSON.stringify({ event: "notice", payload: { text } }) }).catch(error => console.error(error.message))
 
 async function follow() {
   const input = Readable.fromWeb((await call("/api/changes?prefix=room:")).body)

@@ -4,7 +4,7 @@ import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { createServer } from "node:net"
-import { gateway, member, until } from "./harness.mjs"
+import { gateway, member, metric, until } from "./harness.mjs"
 import { manualFile } from "./identity.mjs"
 import { exitAfterTests, way } from "./network.mjs"
 
@@ -17,6 +17,8 @@ const recipes = [
     'console.log(await whoIsOnline("online").catch(() => whoIsOnline("online")))', printsAda],
   ["Leases", manualFile("examples/stay_present.mjs"), 'stayPresent("http://127.0.0.1:4000", "devices", { key: "pump" })',
     async a => (await a.ask("list", { topic: "devices" })).presences.length > 0],
+  ["Live room", manualFile("examples/live_room/backend.mjs").replace('readFileSync("secret", "utf8")', '"secret"').replace("8080", "0"), "",
+    async a => await metric(a, "rollcall_gateway_streams") === 1],
 ]
 
 describe("a bad start", { concurrency: true }, () => {
