@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <concepts>
 #include <csignal>
 #include <cstdint>
 #include <cstdlib>
@@ -55,7 +56,7 @@ inline void wait_for(const counter& arrived, std::size_t count) {
 
 /// Runs `receiver` in a process that ends with this one, until it has called `serve`.
 /// Requires that no thread has been started.
-inline const arrivals& start_receiver(const std::function<void(arrivals&)>& receiver) {
+const arrivals& start_receiver(std::invocable<arrivals&> auto receiver) {
   void* memory =
       mmap(nullptr, sizeof(arrivals), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   if (memory == MAP_FAILED) fail("cannot map shared memory");
