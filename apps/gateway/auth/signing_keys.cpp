@@ -28,8 +28,6 @@ constexpr std::size_t least_secret_bytes = 32; ///< RFC 7518, 3.2
 /// A shorter reading of a secret would be easier to guess than the secret.
 constexpr std::size_t least_decoded_bytes = 16;
 constexpr int min_rsa_bits = 2048; ///< RFC 7518, 3.3
-/// Shorter keys have been factored, those of 512 bits within hours.
-constexpr int min_unbroken_rsa_bits = 1024;
 
 const unsigned char* bytes_of(std::string_view x) {
   return reinterpret_cast<const unsigned char*>(x.data());
@@ -104,13 +102,19 @@ std::string_view family_of(const EVP_PKEY* key) {
   }
 }
 
-bool is_rsa_below(const EVP_PKEY* key, int bits) {
-  return EVP_PKEY_is_a(key, "RSA") == 1 && EVP_PKEY_get_bits(key) < bits;
+bool is_short_rsa_key(const EVP_PKEY* key) {
+  return EVP_PKEY_is_a(key, "RSA") == 1 && EVP_PKEY_get_bits(key) < min_rsa_bits;
 }
 
-std::string short_rsa_key(const EVP_PKEY* key, const char* consequence) {
-  return "it holds an RSA key of " + std::to_string(EVP_PKEY_get_bits(key)) + " bits, which "
-         + consequence + ": replace it with a key of at least 2048 bits";
+std::string short_rsa_key(const EVP_PKEY* key) {
+  return "it holds an RSA key of " + std::to_string(EVP_PKEY_get_bits(key))
+         + " bits, which is too weak to be used: replace it with a key of at least 2048 bits";
+}
+
+std::string short_secret(std::size_t size) {
+  return "a secret of " + std::to_string(size) + (size == 1 ? " byte" : " bytes")
+         + " can be guessed from a token: make one of at least 32 bytes with openssl rand -base64 "
+           "32, and sign your tokens with it";
 }
 
 std::string hmac_of(std::string_view algorithm, std::string_view secret, std::string_view text) {
@@ -201,11 +205,11 @@ std::string signing_keys::add_secret(std::string_view file) {
     if (keys->secrets.empty())
       return "it holds public keys and no secret: give it to --jwt-key-file";
     secrets_ = std::move(keys->secrets);
-    shown = secrets_.front().size();
+    shown = std::ranges::min(secrets_, {}, &std::string::size).size();
   } else if (has_text_before_keys(text)) {
     return text_before_keys;
   } else {
-    shown = is_ascii(file) ? plain.size() : file.size(); // random bytes may end like a line
+    shown = is_valid_utf8(file) ? plain.size() : file.size(); // random bytes may end like a line
     secrets_ = {std::string{text}};
     if (file != text) secrets_.emplace_back(file);
     if (plain != text) secrets_.emplace_back(plain);
@@ -222,10 +226,9 @@ std::string signing_keys::add_secret(std::string_view file) {
   // HMAC takes zeros for an empty secret, which everybody knows.
   std::erase_if(secrets_, [](const auto& x) { return x.find_first_not_of('\0') == x.npos; });
   if (secrets_.empty()) return no_secret;
-  if (doubt_.empty() && shown < least_secret_bytes)
-    doubt_ = "a secret of " + std::to_string(shown)
-             + " bytes can be guessed from a token: use at least 32 random bytes";
-  return {};
+  if (shown >= least_secret_bytes) return {};
+  secrets_.clear();
+  return short_secret(shown);
 }
 
 // -- public keys -----------------------------------------------------------------------
@@ -248,10 +251,9 @@ std::string signing_keys::add_key(std::string only, std::shared_ptr<EVP_PKEY> ke
     return "it holds more than " + std::to_string(most_keys) + " keys: remove old ones";
   public_key fresh{family, std::move(only), std::move(key), std::move(id)};
   if (!fresh.only.empty() && !fresh.is_for(fresh.only)) return {}; // such as RSA-OAEP
-  if (is_rsa_below(fresh.key.get(), min_unbroken_rsa_bits))
-    return short_rsa_key(fresh.key.get(), "anyone can break");
-  if (is_rsa_below(fresh.key.get(), min_rsa_bits))
-    key_doubt_ = short_rsa_key(fresh.key.get(), "is weak");
+  if (is_short_rsa_key(fresh.key.get()))
+    return short_rsa_key(fresh.key.get())
+           + " (openssl genrsa -out PRIVATE 2048, then openssl pkey -in PRIVATE -pubout)";
   keys_.push_back(std::move(fresh));
   return {};
 }
@@ -322,8 +324,8 @@ std::string signing_keys::add_published_keys(std::string_view response) {
   if (!set->wrong.empty() && !set->public_keys.empty())
     return "the key set is unsafe: " + set->wrong;
   for (auto& x : set->public_keys) {
-    if (is_rsa_below(x.key.get(), min_rsa_bits))
-      key_doubt_ = short_rsa_key(x.key.get(), "is too weak to be used");
+    if (is_short_rsa_key(x.key.get()))
+      key_doubt_ = short_rsa_key(x.key.get());
     else if (auto why = add_key(std::move(x.algorithm), std::move(x.key), std::move(x.id));
              !why.empty())
       return why;

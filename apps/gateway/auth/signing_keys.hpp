@@ -30,7 +30,7 @@ public:
   /// Adds the public keys of a set that a provider publishes. Its secrets and short RSA keys are
   /// left out. Errors are whole sentences.
   std::string add_published_keys(std::string_view response);
-  /// Returns what is weak about the public keys; empty if nothing.
+  /// Returns why a published key was left out; empty if none was.
   const std::string& key_doubt() const noexcept { return key_doubt_; }
 
   bool has_public_keys() const noexcept { return !keys_.empty(); }

@@ -1,5 +1,6 @@
 #include "gateway/auth/tokens.hpp"
 
+#include "base/safe_text.hpp"
 #include "base/user_file.hpp"
 #include "gateway/auth/json_web_key.hpp"
 
@@ -61,6 +62,26 @@ std::string check_issuer(const grant& rights, const std::vector<std::string>& is
          + "\", which is not in --jwt-issuer: the two must be equal, including any trailing slash";
 }
 
+/// Returns why a token is not for one of these audiences; empty if it is.
+std::string check_audience(const grant& rights, const std::vector<std::string>& ours,
+                           tokens::signer by) {
+  // Enough to find one's own among them, and little enough for a line of the log.
+  constexpr std::size_t max_named = 4, max_name_bytes = 200;
+  if (ours.empty() && by == tokens::signer::secret) return {};
+  std::string named;
+  std::size_t count = 0;
+  for (const auto& x : rights.audiences) {
+    if (std::ranges::contains(ours, x)) return {};
+    if (!x.empty() && ++count <= max_named)
+      named += (count == 1 ? "\"" : " or \"") + truncate_utf8(x, max_name_bytes) + '"';
+  }
+  if (named.empty())
+    return ours.empty() ? "" : "the token has no aud claim: add one that matches --jwt-audience";
+  return "the token is for " + named
+         + ", which is not in --jwt-audience: if that is your application, add --jwt-audience "
+         + named + (ours.empty() ? ", and give your backend's tokens that aud claim, too" : "");
+}
+
 /// Reads a file and passes its bytes to `add`. Returns what is wrong.
 template <class Add>
 problem use_file(const char* option, const std::string& path, Add add) {
@@ -89,9 +110,6 @@ std::variant<std::unique_ptr<tokens>, problem> tokens::load(const std::string& s
     return wrong;
   if (!keys.doubt().empty())
     result->warning_ = "--jwt-secret-file \"" + secret_file + "\": " + keys.doubt();
-  if (!keys.key_doubt().empty())
-    result->warning_ += (keys.doubt().empty() ? "" : ". ")
-                        + ("--jwt-key-file \"" + key_file + "\": " + keys.key_doubt());
   return result;
 }
 
@@ -102,8 +120,9 @@ std::string tokens::sign(std::string_view claims) const {
 }
 
 std::optional<admission> tokens::check_signature(std::string_view token,
+                                                 const std::string& algorithm,
+                                                 const std::string& key_id,
                                                  published_keys* published) const {
-  const auto [algorithm, key_id] = read_token_header(token.substr(0, token.find('.')));
   const auto text = token.substr(0, token.rfind('.'));
   const auto signature = decode_base64(token.substr(text.size() + 1)).value_or("");
   if (keys_.verify(algorithm, text, signature)) return {};
@@ -130,14 +149,16 @@ admission tokens::check(std::string_view token, std::chrono::seconds now, publis
   const auto header_end = token.find('.');
   const auto claims_end = token.rfind('.');
   if (header_end == claims_end) return "the token is not a JWT: it must have three parts, separated by dots";
-  if (auto why = check_signature(token, published)) return *std::move(why);
+  const auto [algorithm, key_id] = read_token_header(token.substr(0, header_end));
+  if (auto why = check_signature(token, algorithm, key_id, published)) return *std::move(why);
   const auto claims = decode_base64(token.substr(header_end + 1, claims_end - header_end - 1));
   if (!claims) return "the claims of the token are not in base64url";
-  return check_claims(*claims, now, foreign);
+  return check_claims(*claims, now, foreign,
+                      algorithm.starts_with("HS") ? signer::secret : signer::public_key);
 }
 
 admission tokens::check_claims(std::string_view claims, std::chrono::seconds now,
-                               foreign_topics foreign) const {
+                               foreign_topics foreign, signer by) const {
   auto read = read_claims(claims, foreign);
   if (auto* rights = std::get_if<grant>(&read)) {
     if (rights->not_before && now + clock_leeway < *rights->not_before)
@@ -146,14 +167,7 @@ admission tokens::check_claims(std::string_view claims, std::chrono::seconds now
       return "the token has expired: get a new one; with phoenix.js, set authToken to a function "
              "that returns the current token";
     if (auto why = check_issuer(*rights, issuers_); !why.empty()) return why;
-    const auto is_ours = [&](const std::string& x) {
-      return std::find(audiences_.begin(), audiences_.end(), x) != audiences_.end();
-    };
-    const auto& given = rights->audiences;
-    if (!audiences_.empty() && std::none_of(given.begin(), given.end(), is_ours))
-      return given.empty() ? "the token has no aud claim: add one that matches --jwt-audience"
-                           : "the token is for \"" + given.front()
-                                 + "\", which is not in --jwt-audience";
+    if (auto why = check_audience(*rights, audiences_, by); !why.empty()) return why;
     return std::move(*rights);
   }
   return std::get<std::string>(std::move(read));

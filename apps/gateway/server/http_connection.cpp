@@ -343,8 +343,11 @@ private:
   }
 
   bool is_exposed_by_proxy() const {
+    static constexpr const char* added_by_proxies[] = {
+        "Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"};
     return core_.callers.admits_everybody() && !core_.options.no_tokens
-           && (request_.count("X-Forwarded-For") != 0 || request_.count("Forwarded") != 0);
+           && std::ranges::any_of(added_by_proxies,
+                                  [this](const char* x) { return request_.count(x) != 0; });
   }
 
   std::string client_address() const {

@@ -82,8 +82,19 @@ gateway::admission admit_token(const explain_options& x,
 
 gateway::admission admit_claims(const explain_options& x,
                                 std::vector<gateway::rule_effect>& effects) {
-  auto result = load_verifier(x.settings, false)
-                    ->check_claims(x.caller, x.now, gateway::foreign_topics_of(x.settings));
+  using signer = gateway::tokens::signer;
+  const auto& o = x.settings;
+  const auto check = [&, verifier = load_verifier(o, false)](signer by) {
+    return verifier->check_claims(x.caller, x.now, gateway::foreign_topics_of(o), by);
+  };
+  const bool has_public_keys = !o.jwt_key_file.empty() || !o.jwt_key_url.empty();
+  auto result = check(has_public_keys ? signer::public_key : signer::secret);
+  // Claims do not show who would sign them.
+  if (const auto* why = std::get_if<std::string>(&result); why && !o.jwt_secret_file.empty())
+    if (auto by_secret = check(signer::secret); std::holds_alternative<gateway::grant>(by_secret)) {
+      fmt::print("Rejected unless the secret signs it: {}\n", escape_controls(*why));
+      result = std::move(by_secret);
+    }
   if (auto* rights = std::get_if<gateway::grant>(&result))
     if (auto why = gateway::authenticator{x.settings}.rules().apply(*rights, &effects);
         !why.empty())

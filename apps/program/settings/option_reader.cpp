@@ -267,17 +267,35 @@ std::string option_reader::read_environment(const std::vector<std::string>& vari
   return {};
 }
 
+std::string option_reader::read_unknown_variable(std::string_view name) {
+  // A word such as URL or KEY is a part of a guard's name, but probably belongs to the application.
+  constexpr std::size_t longest_common_word = 4;
+  constexpr std::string_view file_suffix = "-file";
+  std::vector<std::string_view> names;
+  for (const auto& x : all_) {
+    if (x.help == nullptr) continue;
+    const std::string_view flag = names.emplace_back(x.flag);
+    if (flag.ends_with(file_suffix)) // ROLLCALL_JWT_SECRET holds the content of the file.
+      names.push_back(flag.substr(0, flag.size() - file_suffix.size()));
+  }
+  const auto flag = flag_of(name);
+  const auto meant = flag == "help" ? std::string_view{} : nearest_name(flag, names);
+  const auto variable = meant.empty() ? std::string{} : variable_of(meant);
+  const auto* to = find_variable(variable);
+  if (to != nullptr && to->is_guard && flag.size() > longest_common_word)
+    return fmt::format("{} does not match any option, which could leave a check off: rename it to "
+                       "{}, or remove it",
+                       name, variable);
+  warnings_.push_back(fmt::format("{} does not match any option{}", name, did_you_mean(variable)));
+  return {};
+}
+
 std::string option_reader::read_variable(std::string_view name, const std::string& value,
                                          const std::set<const option*>& before) {
   const auto flag = flag_of(name);
   if (flag == "options" || flag == "command") return {}; // of the systemd unit
   auto* to = find_variable(name);
-  if (to == nullptr) {
-    const auto meant = flag == "help" ? std::string_view{} : nearest(flag);
-    warnings_.push_back(fmt::format("{} does not match any option{}", name,
-                                    did_you_mean(meant.empty() ? "" : variable_of(meant))));
-    return {};
-  }
+  if (to == nullptr) return read_unknown_variable(name);
   if (before.contains(to)) return {};
   if (!to->given.empty() && !is_list(*to))
     return fmt::format("{}: conflicts with {}: remove one of them", name, to->given);

@@ -61,7 +61,8 @@ public:
     find(flag)->comment_mistake = mistake;
     find(flag)->comment_doubt = doubt;
   }
-  /// Marks an option without which a check is off, so that an empty variable must not unset it.
+  /// Marks an option without which a check is off, so that an empty or misspelt variable is an
+  /// error.
   /// Requires that the flag was added.
   void mark_as_guard(std::string_view flag) { find(flag)->is_guard = true; }
   /// Sets the heading under which `help` lists the rows that are added next.
@@ -123,6 +124,8 @@ private:
   option* find_variable(std::string_view name);
   /// Returns the option with the most similar name; empty if none is similar.
   std::string_view nearest(std::string_view name) const;
+  /// Handles a variable that sets no option. It is an error if a guard was probably meant.
+  std::string read_unknown_variable(std::string_view name);
   /// Returns the options that an earlier source has set, and that a later one
   /// does not change.
   std::set<const option*> settled() const;

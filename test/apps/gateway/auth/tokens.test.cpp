@@ -60,8 +60,9 @@ std::string token(const std::string& algorithm, const std::string& secret,
   return text + '.' + base64(made.substr(0, size));
 }
 
-std::string token(const std::string& algorithm, EVP_PKEY* key) {
-  const auto text = unsigned_token(algorithm, R"({"sub":"ada"})");
+std::string token(const std::string& algorithm, EVP_PKEY* key,
+                  const std::string& claims = R"({"sub":"ada"})") {
+  const auto text = unsigned_token(algorithm, claims);
   const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> x{EVP_MD_CTX_new(),
                                                                   EVP_MD_CTX_free};
   EVP_PKEY_CTX* how = nullptr;
@@ -226,9 +227,24 @@ TEST_CASE("tokens: a secret counts, however its file was saved", "[gateway]") {
 }
 
 TEST_CASE("tokens: a file that is probably not what was meant is reported", "[gateway]") {
-  CHECK(mentions(with("secret\n", "")->warning(), "6 bytes"));
   CHECK(mentions(with("JWT_SECRET=" + secret + "\n", "")->warning(), "name of a variable"));
   CHECK(mentions(with(secret + "\n# for the gateway\n", "")->warning(), "several lines"));
+}
+
+TEST_CASE("tokens: a secret under 32 bytes is refused, however its file was saved", "[gateway]") {
+  const auto shorter = secret.substr(1);
+  const auto as_jwk = [](const std::string& x) {
+    return R"({"kty":"oct","k":")" + base64(x) + "\"}";
+  };
+  for (const auto& file :
+       {shorter, shorter + "\r\n", "\xef\xbb\xbf" + shorter, '"' + shorter + '"', shorter + '\0',
+        "\xc3\xa4" + shorter.substr(2) + '\n', '\xfe' + shorter.substr(1), as_jwk(shorter),
+        R"({"keys":[)" + as_jwk(secret) + "," + as_jwk(shorter) + "]}"}) {
+    INFO(file);
+    CHECK(mentions(refusal(file, ""), "a secret of 31 bytes"));
+    CHECK(mentions(refusal(file, ""), "openssl rand -base64 32"));
+  }
+  CHECK(mentions(refusal("SECRET=x\n", ""), "a secret of 8 bytes"));
 }
 
 TEST_CASE("tokens: every usual algorithm and form of a public key", "[gateway]") {
@@ -342,10 +358,23 @@ TEST_CASE("tokens: only those for this application, if it has a name", "[gateway
   };
   CHECK(given(R"({"aud":"chat"})") == "");
   CHECK(given(R"({"aud":["shop","other"]})") == "");
-  CHECK(given(R"({"aud":"shop"})") == R"(the token is for "shop", which is not in --jwt-audience)");
+  CHECK(given(R"({"aud":"shop"})").ends_with(R"(add --jwt-audience "shop")"));
   CHECK(mentions(given(R"({"aud":[]})"), "has no aud claim"));
   CHECK(mentions(given(R"({"sub":"ada"})"), "has no aud claim"));
   CHECK(mentions(given(R"({"aud":7})"), "a string or an array of strings"));
+}
+
+TEST_CASE("tokens: without an audience, only the secret may sign for one", "[gateway]") {
+  const auto key = ec("P-256");
+  const auto by_key = with("", public_pem(key));
+  const auto given = [&](const std::string& claims) {
+    return said(*by_key, token("ES256", key.get(), claims));
+  };
+  CHECK(
+      mentions(given(R"({"aud":"shop"})"), R"(add --jwt-audience "shop", and give your backend)"));
+  CHECK(mentions(given(R"({"aud":["","a","b"]})"), R"(add --jwt-audience "a" or "b",)"));
+  for (const char* claims : {"{}", R"({"aud":[]})", R"({"aud":""})"}) CHECK(given(claims) == "");
+  CHECK(said(*with(secret, ""), token("HS256", secret, R"({"aud":"shop"})")) == "");
 }
 
 TEST_CASE("tokens: only those of the issuers, if there are any", "[gateway]") {
@@ -360,13 +389,13 @@ TEST_CASE("tokens: only those of the issuers, if there are any", "[gateway]") {
     CHECK(mentions(given(claims), "has no iss claim"));
 }
 
-TEST_CASE("tokens: a short RSA key is refused or reported", "[gateway]") {
-  const key_ptr broken{EVP_RSA_gen(512), EVP_PKEY_free}, weak{EVP_RSA_gen(1024), EVP_PKEY_free};
-  for (const auto& file : {public_pem(broken), jwk(broken)})
-    CHECK(mentions(refusal("", file), "RSA key of 512 bits"));
-  const auto x = with("", public_pem(weak));
-  CHECK(mentions(x->warning(), "RSA key of 1024 bits"));
-  CHECK(said(*x, token("RS256", weak.get())) == "");
+TEST_CASE("tokens: a short RSA key is refused in a file, and left out of a key set", "[gateway]") {
+  const key_ptr weak{EVP_RSA_gen(1024), EVP_PKEY_free};
+  for (const auto& file :
+       {public_pem(weak), jwk(weak), public_pem(ed25519()) + certificate_pem(weak)}) {
+    CHECK(mentions(refusal("", file), "RSA key of 1024 bits"));
+    CHECK(mentions(refusal("", file), "openssl genrsa"));
+  }
   signing_keys published;
   CHECK(published.add_published_keys(R"({"keys":[)" + jwk(weak) + "," + jwk(ec("P-256")) + "]}")
         == "");

@@ -65,7 +65,7 @@ const shapes = {
   },
   "Clerk": {
     key: rsa, published: [rsa.jwk], header: { cat: "cl_B7d4PD111AAA" },
-    claims: { iss: "https://clerk.example.org", sub: "user_2abc", azp: "https://example.org", sid: "sess_2abc", nbf: now - 10, fva: [7, -1], v: 2 },
+    claims: { iss: "https://clerk.example.org", aud: undefined, sub: "user_2abc", azp: "https://example.org", sid: "sess_2abc", nbf: now - 10, fva: [7, -1], v: 2 },
     foreign: { azp: "https://other.example.org" },
   },
   "Keycloak": {
@@ -242,6 +242,28 @@ describe("an identity provider", { concurrency: 4 }, () => {
     await until(async () => await rejection(a, ec.token({ sub: "ada" })) !== "", "the reload")
     assert.equal(await rejection(a, next.token({ sub: "ada" })), "")
   })
+
+  for (const hasSecret of [false, true])
+    test(`the Keycloak file of 1.0.0 starts, and its log names the audience that it lacks${hasSecret ? ", with a secret" : ""}`, async t => {
+      const { key, published, claims } = shapes.Keycloak, provider = await providerOf(t), secret = "a secret of thirty-two bytes, or more"
+      provider.keys = published
+      const settings = `jwt-key-url = ${provider.origin}/realms/REALM/protocol/openid-connect/certs
+jwt-issuer = https://id.example.org/realms/REALM
+allow = read, track, broadcast on room:* if azp=CLIENT
+${hasSecret ? "jwt-secret-file = " + file(secret) : ""}\n`
+      const start = text => withKeys("--config", file(text), "--jwt-ca-file", identity.ca)
+      const user = key.token({ ...claims, ...times }), backend = aud => token({ iss: claims.iss, aud, topics: { "*": ["read", "backend"] } }, { secret })
+      const before = await start(settings)
+      assert.equal(await statusFor(before, user, "/api/topics/room:1"), 401)
+      await until(() => /add --jwt-audience \\?"account\\?", and give your backend's tokens that aud claim/.test(before.log), "the step")
+      if (hasSecret) assert.equal(await rejection(before, backend()), "")
+      const after = await start(settings + "jwt-audience = account\n")
+      assert.equal(await statusFor(after, user, "/api/topics/room:1"), 200)
+      assert.match(await rejection(after, key.token({ ...claims, aud: "the-shop" })), /not in --jwt-audience/)
+      if (!hasSecret) return
+      assert.match(await rejection(after, backend()), /no aud claim: add one that matches --jwt-audience/)
+      assert.equal(await rejection(after, backend("account")), "")
+    })
 
   for (const [name, { key, published, header, claims, foreign, topic = "room:1" }] of Object.entries(shapes))
     test(`a user of ${name} gets in with the manual's settings`, async t => {

@@ -58,6 +58,48 @@ test("an empty variable turns no check off, and is ignored if the option has a v
   assert.equal(start(config("jwt-secret-file = " + tokens[1]), { ROLLCALL_JWT_SECRET: "", ROLLCALL_ORIGIN: "", ROLLCALL_SEED: "" }).status, 0)
 })
 
+test("a misspelt variable of a guard stops the start, unlike those of Kubernetes or of the application", () => {
+  for (const [name, meant] of Object.entries({
+    JWT_AUDIENCES: "JWT_AUDIENCE", AUDIENCE: "JWT_AUDIENCE", JWT_AUD: "JWT_AUDIENCE", JWT_ISSUERS: "JWT_ISSUER", JWT_SECRETS: "JWT_SECRET",
+    JWT_KEY_PATH: "JWT_KEY", jwt_secret: "JWT_SECRET", BACKEND_EVENTS: "BACKEND_EVENT", META_CLAIMS: "META_CLAIM", CONFIG_FILE: "CONFIG", TLS_CRLS: "TLS_CRL",
+  })) {
+    const { status, stderr } = run(["gateway"], { ["ROLLCALL_" + name]: secret })
+    assert.match(stderr, new RegExp(`ROLLCALL_${name} does not match any option.*rename it to ROLLCALL_${meant},`))
+    assert.deepEqual([status, stderr.includes(secret)], [2, false])
+  }
+  const address = "10.0.0.1", url = `tcp://${address}:80`
+  const ofService = name => Object.entries({
+    SERVICE_HOST: address, SERVICE_PORT: "80", SERVICE_PORT_CONFIG: "80", PORT: url, PORT_80_TCP: url, PORT_80_TCP_ADDR: address, PORT_80_TCP_PROTO: "tcp",
+  }).map(([end, value]) => [`${name}_${end}`, value])
+  const others = ["URL", "KEY", "TOKEN", "GATEWAY_URL", "BACKEND_URL", "VERSION", "ORIGINS"].map(x => ["ROLLCALL_" + x, "x"])
+  const { status, stderr } = run(["gateway"], Object.fromEntries([...["ROLLCALL", "ROLLCALL_CONFIG", "ROLLCALL_JWT_KEY"].flatMap(ofService), ...others]))
+  assert.equal(status, 0, stderr)
+})
+
+test("a short secret or RSA key stops the start, and replaces no good one", async () => {
+  const short = JSON.stringify(new SigningKey("short", "RS256", 1024).jwk)
+  for (const [args, env, cause] of [
+    [["--jwt-secret-file", file("x")], {}, /a secret of 1 byte .*openssl rand -base64 32/],
+    [[], { ROLLCALL_JWT_SECRET: "x".repeat(31) }, /a secret of 31 bytes/],
+    [["--jwt-key-file", file(short)], {}, /RSA key of 1024 bits.*openssl genrsa/],
+  ]) {
+    const { status, stderr } = run(["gateway", ...args], env)
+    assert.match(stderr, cause)
+    assert.notEqual(status, 0)
+  }
+  const path = file(secret), a = await gateway("--jwt-secret-file", path)
+  writeFileSync(path, "x")
+  await until(() => /a secret of 1 byte .*previous keys stay/.test(a.log), "the warning")
+  assert.equal((await http(a, signed({}), "GET", "topics")).status, 200)
+})
+
+test("token --explain judges the audience of claims by who could sign them", () => {
+  const keys = ["--jwt-key-file", file(JSON.stringify(new SigningKey("k").jwk))], claims = { sub: "ada", aud: "shop" }
+  assert.match(explain(claims, keys).stdout, /^Rejected: .*add --jwt-audience "shop"/)
+  assert.match(explain(claims, tokens).stdout, /^Accepted/)
+  assert.match(explain(claims, [...keys, ...tokens]).stdout, /^Rejected unless the secret signs it: .*\nAccepted/)
+})
+
 test("only --no-tokens serves other hosts or a proxy without tokens", () => {
   const { ca, keyFile } = certificate(), start = (...args) => run(["gateway", ...args])
   for (const args of [["--trusted-proxy", "127.0.0.1"], ["--insecure-http"], ["--http", "0.0.0.0:0", "--insecure-http"],
@@ -74,7 +116,8 @@ test("a gateway without tokens serves a proxy that it was not told of only with 
   for (const [args, status] of [[[], 403], [["--no-tokens"], 200]]) {
     const a = await gateway(...args)
     t.after(() => a.kill())
-    for (const headers of [{ "x-forwarded-for": "192.0.2.1" }, { forwarded: "for=192.0.2.1" }]) {
+    for (const headers of [{ "x-forwarded-for": "192.0.2.1" }, { forwarded: "for=192.0.2.1" }, { "x-real-ip": "192.0.2.1" },
+      { "x-forwarded-proto": "https" }, { "x-forwarded-host": "example.org" }, { via: "1.1 proxy" }]) {
       const response = await fetch(a.url + "/api/topics", { headers })
       assert.equal(response.status, status)
       if (status === 403) assert.match((await response.json()).message, /--no-tokens/)
@@ -139,7 +182,7 @@ test("harmless forms are read as they are meant", () => {
 
 test("a public key must be PEM, which may be indented", () => {
   const key = new SigningKey("k", "RS256"), pem = createPublicKey(key.privateKey).export({ type: "spki", format: "pem" })
-  const check = text => explain(key.token({ sub: "ada" }), ["--jwt-key-file", file(text)])
+  const check = text => explain(key.token({ sub: "ada" }), ["--jwt-key-file", file(text), "--jwt-audience", "app"])
   assert.equal(check("key: |\n  " + pem.replaceAll("\n", "\n  ")).status, 0)
   for (const text of [pem.replaceAll("\n", " "), JSON.stringify(pem), pem.replace(/^-.*\n/gm, ""), "# " + pem])
     assert.match(check(text).stderr, /is not valid PEM: it must be/, text)
