@@ -9,7 +9,8 @@
 //     auto g = rollcall::gateway::server::start(system, tracker, node, o);
 //     if (!g) return fail(rollcall::render(g.error()));
 //     fmt::print("http://{}\n", (*g)->address());
-//     (*g)->broadcast("room:1", "news", {{"text", "tea is ready"}});
+//     if (auto why = (*g)->broadcast("room:1", "news", {{"text", "tea is ready"}}))
+//       return fail(rollcall::render(why));
 //
 // A gateway runs in one thread of its own. Thread-safety: any thread.
 #pragma once
@@ -31,8 +32,8 @@ public:
   /// With `jwt_key_url`, waits for the first response of the provider.
   /// Errors: bad_option (also if the file of the bans exists, but cannot be read), bad_address,
   /// not_loopback, cannot_listen, bad_tls, other_system, limit_reached.
-  static expected<std::unique_ptr<server>> start(caf::actor_system&, tracker, cluster_node,
-                                                 gateway_options);
+  [[nodiscard]] static expected<std::unique_ptr<server>> start(caf::actor_system&, tracker,
+                                                               cluster_node, gateway_options);
   /// Calls `stop`. The destructor of the actor system waits for that, and reports the notice
   /// `forgotten`.
   ~server();
@@ -46,20 +47,21 @@ public:
   /// order of the calls. While the gateways are behind with earlier events, the call waits for up
   /// to 3 s; in a handler it never waits. Errors: bad_topic, bad_meta, too_large, bad_option (the
   /// name of the event), limit_reached (they are still behind), shutting_down (after `stop`).
-  caf::error broadcast(const std::string& topic, const std::string& event, const meta& payload);
+  [[nodiscard]] caf::error broadcast(const std::string& topic, const std::string& event,
+                                     const meta& payload);
   /// The same, for a payload of any size in JSON text. Errors also: bad_frame (it is not JSON).
-  caf::error broadcast_json(const std::string& topic, const std::string& event,
-                            const std::string& payload);
+  [[nodiscard]] caf::error broadcast_json(const std::string& topic, const std::string& event,
+                                          const std::string& payload);
   /// Ends the connections of all clients that use this key, on all gateways of the tracker. Their
   /// presences leave at once. This ends only what is open, and a page that misses the notice may
   /// join again. To keep a user out, `ban` her. The call returns at once, and the gateway waits for
   /// the others, also while it starts. One that does not confirm it is reported to `warned`.
   /// Errors: bad_key, shutting_down.
-  caf::error disconnect(const std::string& key);
+  [[nodiscard]] caf::error disconnect(const std::string& key);
   /// The same for one topic: closes the channels in which clients use this key, and leaves their
   /// connections and other channels open. Errors: bad_topic (also for a pattern such as "room:*"),
   /// bad_key, shutting_down.
-  caf::error remove(const std::string& topic, const std::string& key);
+  [[nodiscard]] caf::error remove(const std::string& topic, const std::string& key);
 
   /// Keeps the user with this key or subject out of all topics for `ttl`, from 100 ms to 24 hours.
   /// Until the ban expires or is lifted, no gateway that knows of it lets her join, read, send or
@@ -67,19 +69,19 @@ public:
   /// gateway saves it in its `state_directory`, or tells `warned` why it cannot. The call returns
   /// at once, like `disconnect`. Errors: bad_key, bad_option (the ttl), too_large (for
   /// `max_dispatch_bytes`), limit_reached (there are too many bans), shutting_down.
-  caf::error ban(const std::string& key, millis ttl);
+  [[nodiscard]] caf::error ban(const std::string& key, millis ttl);
   /// The same for one topic. Errors also: bad_topic (also for a pattern such as "room:*").
-  caf::error ban(const std::string& topic, const std::string& key, millis ttl);
+  [[nodiscard]] caf::error ban(const std::string& topic, const std::string& key, millis ttl);
   /// Lifts the ban from all topics, if there is one. Bans from single topics stay.
   /// Errors: bad_key, too_large, shutting_down.
-  caf::error unban(const std::string& key);
+  [[nodiscard]] caf::error unban(const std::string& key);
   /// Lifts the ban from one topic. Errors also: bad_topic.
-  caf::error unban(const std::string& topic, const std::string& key);
+  [[nodiscard]] caf::error unban(const std::string& topic, const std::string& key);
 
   /// Reads the certificate, the key and those of tokens again, for later connections. If they
   /// cannot be used, returns why and changes nothing. Otherwise it also starts a fetch of
   /// `jwt_key_url`. Errors: bad_tls, bad_option.
-  caf::error reload();
+  [[nodiscard]] caf::error reload();
   /// Returns when the HTTPS certificate in use expires; nothing without HTTPS.
   std::optional<std::chrono::sys_seconds> certificate_expiry() const noexcept;
   /// Returns why the keys of `jwt_key_url` are missing, for a readiness probe; empty if they are

@@ -1,14 +1,10 @@
 #include "gateway/api/rest_bans.hpp"
 
-#include "base/safe_text.hpp"
 #include "base/text.hpp"
 #include "gateway/api/rest_events.hpp"
 #include "gateway/auth/json_web_key.hpp"
 #include "gateway/rooms/presence_json.hpp"
 #include "json/names.hpp"
-#include "json/read.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -17,33 +13,7 @@ namespace rollcall::gateway {
 namespace {
 
 constexpr const char* ban_ttl_form = R"(ttl must be a duration from 100ms to 24h, such as "1h")";
-
-using ban_request_names = std::initializer_list<std::string_view>;
-
-/// Returns the response to an unknown parameter or field. If it were ignored, a ban that is meant
-/// for one topic could apply to all.
-std::optional<http_reply> reject_unknown(const api_request& r, ban_request_names parameters,
-                                         ban_request_names fields, boost::json::object& body) {
-  const auto unknown = [](std::string_view kind, std::string_view name) {
-    constexpr std::size_t max_shown_bytes = 64;
-    return error_reply(400, "bad_request",
-                       fmt::format("this route has no {} \"{}\": remove it, and name a topic or a "
-                                   "key only in the path, as in /api/topics/TOPIC/bans/KEY",
-                                   kind, truncate_utf8(spell_name(name), max_shown_bytes)));
-  };
-  for (const auto& [name, value] : r.target.query)
-    if (name != "token" && name != "apikey" && std::ranges::count(parameters, name) == 0)
-      return unknown("parameter", name);
-  auto read = read_json(r.body.empty() ? "{}" : r.body, max_frame_depth);
-  auto* value = std::get_if<boost::json::value>(&read);
-  if (value == nullptr || !value->is_object())
-    return error_reply(400, "bad_json", "the request body must be a JSON object");
-  body = std::move(value->get_object());
-  for (const auto& field : body)
-    if (const std::string_view name{field.key()}; std::ranges::count(fields, name) == 0)
-      return unknown("field", name);
-  return std::nullopt;
-}
+constexpr std::string_view ban_path = "/api/topics/TOPIC/bans/KEY";
 
 void change_ban(core& c, const api_request& r, std::optional<millis> ttl, const respond& to) {
   const auto topic = r.parameters.size() == 2 ? std::optional{r.parameters[0]} : std::nullopt;
@@ -87,7 +57,7 @@ problem check_ban(const core& c, const std::optional<std::string>& topic, const 
 
 void put_ban(core& c, const api_request& r, const respond& to) {
   boost::json::object body;
-  if (const auto wrong = reject_unknown(r, {}, {"ttl"}, body)) return to(*wrong);
+  if (const auto wrong = reject_unknown(r, ban_path, {.fields = {"ttl"}}, &body)) return to(*wrong);
   const auto* text = body.if_contains("ttl");
   const auto ttl = text != nullptr && text->is_string()
                        ? parse_duration(text->get_string().subview())
@@ -97,14 +67,13 @@ void put_ban(core& c, const api_request& r, const respond& to) {
 }
 
 void delete_ban(core& c, const api_request& r, const respond& to) {
-  boost::json::object body;
-  if (const auto wrong = reject_unknown(r, {}, {}, body)) return to(*wrong);
+  if (const auto wrong = reject_unknown(r, ban_path)) return to(*wrong);
   change_ban(c, r, std::nullopt, to);
 }
 
 void list_bans(core& c, const api_request& r, const respond& to) {
-  boost::json::object body;
-  if (const auto wrong = reject_unknown(r, {"after", "limit"}, {}, body)) return to(*wrong);
+  if (const auto wrong = reject_unknown(r, ban_path, {.parameters = {"after", "limit"}}))
+    return to(*wrong);
   const auto limit = limit_of(r.target);
   if (!limit) return to(bad_limit());
   const auto after = read_ban_cursor(r.target.parameter("after"));

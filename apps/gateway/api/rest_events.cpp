@@ -1,5 +1,6 @@
 #include "gateway/api/rest_events.hpp"
 
+#include "base/safe_text.hpp"
 #include "base/text.hpp"
 #include "gateway/auth/authorizer.hpp"
 #include "gateway/basics/json_parts.hpp"
@@ -11,6 +12,9 @@
 #include "json/names.hpp"
 #include "json/read.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <variant>
 #include <vector>
 
@@ -19,6 +23,8 @@ namespace rollcall::gateway {
 namespace json = boost::json;
 
 namespace {
+
+constexpr std::string_view removal_path = "/api/topics/TOPIC/connections/KEY";
 
 http_reply problem_reply(const problem& why) {
   return error_reply(why.code == errc::too_large ? 413 : 400, to_string(why.code), why.message);
@@ -207,6 +213,30 @@ void send_realtime_event(core& c, const api_request& r, const respond& to) {
   publish(c, r.rights, read_realtime_single(c, r, r.parameters[0], r.parameters[1]), to);
 }
 
+std::optional<http_reply> reject_unknown(const api_request& r, std::string_view example,
+                                         const known_names& known, json::object* body) {
+  const auto unknown = [example](std::string_view kind, std::string_view name) {
+    constexpr std::size_t max_shown_bytes = 64;
+    return error_reply(400, "bad_request",
+                       fmt::format("this route has no {} \"{}\": remove it, and name what you mean "
+                                   "only in the path, as in {}",
+                                   kind, truncate_utf8(spell_name(name), max_shown_bytes),
+                                   example));
+  };
+  for (const auto& [name, value] : r.target.query)
+    if (name != "token" && name != "apikey" && std::ranges::count(known.parameters, name) == 0)
+      return unknown("parameter", name);
+  auto read = read_json(r.body.empty() ? "{}" : r.body, max_frame_depth);
+  auto* value = std::get_if<json::value>(&read);
+  if (value == nullptr || !value->is_object())
+    return error_reply(400, "bad_json", "the request body must be a JSON object");
+  for (const auto& field : value->get_object())
+    if (const std::string_view name{field.key()}; std::ranges::count(known.fields, name) == 0)
+      return unknown("field", name);
+  if (body != nullptr) *body = std::move(value->get_object());
+  return std::nullopt;
+}
+
 http_reply confirmation_reply(const char* what, const std::vector<std::string>& unconfirmed,
                               bool is_unsaved) {
   json_writer out;
@@ -252,6 +282,7 @@ void expel_spelled(core& c, const std::string& topic, const std::string& key, co
 
 void end_connections(core& c, const api_request& r, const respond& to) {
   const auto& key = r.parameters[0];
+  if (const auto wrong = reject_unknown(r, removal_path)) return to(*wrong);
   if (const auto wrong = check_names(std::nullopt, key)) return to(problem_reply(wrong));
   expel_spelled(c, {}, key, r.rights, confirmation_response(to, "disconnect"));
 }
@@ -262,6 +293,7 @@ bool looks_like_pattern(const tracker& t, std::string_view topic) {
 
 void remove_from_topic(core& c, const api_request& r, const respond& to) {
   const auto &topic = r.parameters[0], &key = r.parameters[1];
+  if (const auto wrong = reject_unknown(r, removal_path)) return to(*wrong);
   if (const auto wrong = check_names(topic, key)) return to(problem_reply(wrong));
   if (!looks_like_pattern(c.tracker, topic))
     return expel_spelled(c, topic, key, r.rights, confirmation_response(to, "removal"));

@@ -6,6 +6,8 @@
 
 #include "gateway/api/rest.hpp"
 
+#include <boost/json/object.hpp>
+
 namespace rollcall::gateway {
 
 /// The body is `{"event","payload"}`. Responds when the event is published.
@@ -22,6 +24,16 @@ void send_realtime_event(core&, const api_request&, const respond&);
 /// Returns the topics of the messages for `send_realtime_events`.
 std::vector<named_topic> topics_in_batch(const api_request&);
 
+/// The parameters and the fields of the body that a route takes, beside those for a token.
+struct known_names {
+  std::initializer_list<std::string_view> parameters{}, fields{};
+};
+/// Returns the response to an unknown parameter or field. If it were ignored, a request that is
+/// meant for one topic could apply to all. `example` is a path that the response shows. `body`, if
+/// given, gets the fields.
+std::optional<http_reply> reject_unknown(const api_request&, std::string_view example,
+                                         const known_names& = {},
+                                         boost::json::object* body = nullptr);
 /// Returns the response that names the nodes which have not confirmed `what`.
 http_reply confirmation_reply(const char* what, const std::vector<std::string>& unconfirmed,
                               bool is_unsaved = false);

@@ -31,6 +31,7 @@ void renew_http_lease(core& c, const api_request& r, const respond& to) {
                    });
 }
 void delete_lease(core& c, const api_request& r, const respond& to) {
+  if (const auto wrong = reject_unknown(r, "/api/leases/LEASE")) return to(*wrong);
   c.leases->change(r.parameters[0], true, r.body, r.rights, to);
 }
 

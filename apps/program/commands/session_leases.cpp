@@ -60,6 +60,7 @@ session::outcome session::untrack_lease(arguments& in) {
   const bool all = !in.has("topic");
   const auto topic = all ? std::string{} : in.text("topic"),
              key = all ? std::string{} : in.text("key");
+  in.reject_others();
   if (!in.ok()) return in.problem();
   std::vector<lease> which;
   if (all)

@@ -118,6 +118,7 @@ session::outcome session::untrack(arguments& in) {
   if (in.has("topic") != in.has("key"))
     return refusal{"bad_command",
                    R"("untrack" needs both "topic" and "key", or neither to untrack everything)"};
+  for (const auto* name : {"meta", "ttl"}) in.has(name); // The fields of a track may be passed on.
   if (in.has("lease")) return untrack_lease(in);
   const bool all = !in.has("topic");
   const auto topic = all ? std::string{} : in.text("topic"),
@@ -125,6 +126,8 @@ session::outcome session::untrack(arguments& in) {
   if (!in.ok()) return in.problem();
   auto who = actor_known(in);
   if (auto* why = std::get_if<refusal>(&who)) return *why;
+  in.reject_others(); // Misspelt names must not untrack everything.
+  if (!in.ok()) return in.problem();
   const auto& actor = std::get<caf::actor>(who);
   if (!actor) return ok(in); // idempotent
   auto done = all ? tracker_.untrack(actor) : tracker_.untrack(actor, topic, key);
@@ -133,6 +136,7 @@ session::outcome session::untrack(arguments& in) {
 
 session::outcome session::kill(arguments& in) {
   const auto name = in.text("as");
+  in.reject_others();
   if (!in.ok()) return in.problem();
   if (!actors_.kill_named(name))
     return refusal{"no_such_actor",

@@ -187,10 +187,12 @@ int run_gateway(const std::vector<std::string>& args) {
   };
   beside.operations["disconnect"] = [&](arguments& in, const defer_reply& defer) {
     const auto key = in.text("key");
+    in.reject_others(); // With a topic, it would still disconnect from all topics.
     return in.ok() ? done(expel(*server, std::nullopt, key, defer)) : in.problem();
   };
   beside.operations["remove"] = [&](arguments& in, const defer_reply& defer) {
     const auto topic = in.text("topic"), key = in.text("key");
+    in.reject_others();
     return in.ok() ? done(expel(*server, topic, key, defer)) : in.problem();
   };
   const auto ban = gateway::server_access::ban;

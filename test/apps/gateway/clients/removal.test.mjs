@@ -12,6 +12,24 @@ const secret = "0123456789abcdef0123456789abcdef"
 const remove = (where, topic, key, jwt) => fetch(`${where.url}/api/topics/${encodeURIComponent(topic)}/connections/${key}`,
   { method: "DELETE", headers: jwt ? { authorization: `Bearer ${jwt}` } : {} })
 
+test("a route or an op that removes rejects what it would ignore, and removes nobody", async () => {
+  const a = await gateway()
+  await member(a, "room:2", "ada")
+  const { lease } = await (await fetch(a.url + "/api/topics/room:2/presences", { method: "POST", body: '{"ttl":"1h"}' })).json()
+  for (const owner of [{ as: "bot" }, { lease: "bot", ttl: "1h" }]) assert.ok((await a.ask("track", { ...owner, topic: "room:2", key: "bot" })).ok)
+  for (const path of ["connections/ada", "topics/room:2/connections/ada", "leases/" + lease])
+    for (const [query, body] of [["?topic=room:1"], ["", '{"topic":"room:1"}']]) {
+      const response = await fetch(`${a.url}/api/${path}${query}`, { method: "DELETE", body })
+      assert.match(`${response.status} ${(await response.json()).message}`, /^400 this route has no \w+ "topic": remove it/)
+    }
+  for (const [op, fields] of [["disconnect", { key: "ada" }], ["remove", { topic: "room:2", key: "ada" }],
+    ["untrack", { as: "bot" }], ["untrack", { lease: "bot" }], ["kill", { as: "bot" }]])
+    assert.equal((await a.ask(op, { ...fields, [op === "disconnect" ? "topic" : "room"]: "room:1" })).error, "bad_command", op)
+  assert.equal((await a.ask("count", { topic: "room:2" })).count, 4)
+  assert.ok((await a.ask("untrack", { lease: "bot", ttl: "1h", topic: "room:2", key: "bot", meta: {} })).ok)
+  assert.equal((await fetch(a.url + "/api/connections/ada?token=a&apikey=b", { method: "DELETE", body: "{}" })).status, 202)
+})
+
 test("a user leaves one room on all gateways, and stays in the others", async () => {
   const a = await gateway("--leave-grace", "1h")
   const b = await Program.start(["--name", "b", "--seed", a.ready.listen, "--leave-grace", "1h"])
