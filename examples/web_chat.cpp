@@ -141,15 +141,11 @@ int main(int argc, char** argv) {
   if (argc > 1) o.http = argv[1];
   o.joins = [&](const gateway::request& who, const gateway::answer& to) {
     if (!who.topic.starts_with("chat:")) return to.refuse("no_such_room", "rooms begin with chat:");
-    // `ok` would grant all permissions, and HTTP has no use for the history.
-    const bool is_member = to.allows(gateway::right::read) && to.allows(gateway::right::track)
-                           && to.allows(gateway::right::broadcast);
-    if (!is_member || to.by_http()) return to.pass();
+    // The history is for those who may read, and HTTP has no use for it.
+    if (!to.allows(gateway::right::read) || to.by_http()) return to.pass();
     with.ask([to](const meta& all) { to.ok(all); }, who.topic);
   };
   o.events = [&](const gateway::request& x, const gateway::answer& to) {
-    if (!to.allows(gateway::right::broadcast))
-      return to.refuse("unauthorized", "you may only read");
     const auto text = x.payload.view()["text"].as_string();
     if (x.event != "say" || !text) return to.refuse("unknown_event", R"(push "say" with a text)");
     const meta line{{"from", x.key}, {"text", *text}};

@@ -26,7 +26,8 @@ SUITES = {
     "apps/json/": "json",
     "apps/gateway/": "gateway gateway_sockets gateway_sim gateway_channels",
     "apps/gateway/api/": "gateway_http gateway_rest gateway_access gateway_backend gateway_changes gateway_leases",
-    "apps/gateway/auth/": "gateway_access gateway_rights gateway_providers gateway_senders gateway_settings",
+    "apps/gateway/auth/": "gateway_access gateway_permissions gateway_rights gateway_providers gateway_senders "
+                          "gateway_settings",
     "apps/gateway/channels/": "gateway_admission gateway_event_names gateway_other_clients",
     "apps/gateway/events/": "gateway_delivery gateway_backend gateway_handlers gateway_senders",
     "apps/gateway/follow/": "gateway_changes",

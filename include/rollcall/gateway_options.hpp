@@ -111,6 +111,7 @@ public:
     enum class kind : unsigned char { ok, refused, passed, failed, dropped } what = kind::passed;
     rollcall::meta response{};       ///< ok
     std::string reason{}, message{}; ///< refused
+    unsigned added_rights = 0;       ///< ok: those that `admit` has named
   };
 
   using sender = std::function<void(std::string event, rollcall::meta payload)>;
@@ -128,7 +129,7 @@ public:
   }
 
   /// Returns true if the client has that right in the topic of the request, so that `pass` would
-  /// allow its use. For an event on a socket, this includes the rights from an `ok` to the join.
+  /// allow its use. For an event on a socket, this includes the rights from `admit`.
   bool allows(right what) const noexcept { return (rights_ & static_cast<unsigned>(what)) != 0; }
   /// Returns true for a request of the HTTP API, and false for WebSockets and long polls.
   bool by_http() const noexcept { return by_http_; }
@@ -139,11 +140,17 @@ public:
   /// she has created. Skip seats and tickets then, but not bans or roles. False without a user.
   bool is_renewal() const noexcept { return state_->is_renewal; }
 
-  /// A join: the client is let in, with all rights in this topic. An event: it was carried out, and
-  /// goes to nobody else. The client gets the response. By HTTP it gets neither rights nor
-  /// response.
-  void ok(rollcall::meta response = {}) const {
-    state_->give({outcome::kind::ok, std::move(response), {}, {}});
+  /// A join: the client is let in if its own rights allow that. An event: it was carried out, and
+  /// goes to nobody else. The client gets the response, except by HTTP.
+  void ok(rollcall::meta response = {}) const { admit(0U, std::move(response)); }
+  /// Like `ok`, but adds rights to a channel, such as `right::read | right::track`. They last until
+  /// `joins` decides on that channel again. Only `read`, `track` and `broadcast` can be added, and
+  /// never to an HTTP request or by `events`. The client's key and its bans stay as they are.
+  void admit(unsigned rights, rollcall::meta response = {}) const {
+    state_->give({outcome::kind::ok, std::move(response), {}, {}, rights});
+  }
+  void admit(right one, rollcall::meta response = {}) const {
+    admit(0U | one, std::move(response));
   }
   /// The client gets `{"reason","message"}`.
   void refuse(std::string reason, std::string message = {}) const {
@@ -207,13 +214,15 @@ struct window_limits {
 };
 
 struct gateway_options {
-  std::string http = "127.0.0.1:0";         ///< HOST:PORT; port 0: any
-  std::string http_cert, http_key;          ///< PEM files; both or none
-  std::string http_passphrase;              ///< of an encrypted key
-  bool insecure_http = false;               ///< allow plain HTTP on a non-loopback address
-  std::string jwt_secret_file;              ///< HS256, HS384, HS512
-  std::string jwt_key_file;                 ///< public keys or certificates (PEM), or JSON Web Keys
-  std::vector<std::string> jwt_audiences;   ///< a token is for one of them (`aud`); empty: any
+  std::string http = "127.0.0.1:0"; ///< HOST:PORT; port 0: any
+  std::string http_cert, http_key;  ///< PEM files; both or none
+  std::string http_passphrase;      ///< of an encrypted key
+  bool insecure_http = false;       ///< allow plain HTTP on a non-loopback address
+  std::string jwt_secret_file;      ///< at least 32 bytes, for HS256, HS384, HS512
+  std::string jwt_key_file;         ///< public keys or certificates (PEM), or JSON Web Keys
+  /// A token must be for one of them (`aud`). If this is empty, a token of the secret may be for
+  /// anybody, but one of a public key must name no audience.
+  std::vector<std::string> jwt_audiences;
   std::vector<std::string> origins;         ///< `https://example.org`, beside the own one
   std::vector<std::string> trusted_proxies; ///< addresses, networks; their X-Forwarded-For counts
 
@@ -232,11 +241,12 @@ struct gateway_options {
   millis poll_window{10'000};       ///< longest time that a long poll waits for messages
   window_limits window;
 
-  /// Gets texts for operators: a certificate that ends, a secret that is short. Runs in the
+  /// Gets texts for operators: a certificate that expires, a client that was refused. Runs in the
   /// gateway's thread, and in `start`.
   std::function<void(const std::string&)> warned;
   /// Decides who may connect. With files for tokens, it gets only clients whose token is right,
-  /// with its claims. Those claims are kept unless the returned grant has claims of its own.
+  /// with its claims. The returned grant inherits the token's subject, claims and expiry, unless it
+  /// has its own. `grant::all()` inherits no subject.
   std::function<decision(const credentials&)> authorize;
   /// Says why this node should get no new clients, for /ready; empty if it should. Must not block.
   /// Without it, the gateway looks itself whether the other nodes' presences have arrived.
@@ -282,6 +292,9 @@ struct gateway_options {
   /// Gives all permissions to every client, even of another host or behind a proxy. Without it, a
   /// non-loopback `http`, `trusted_proxies` and `insecure_http` need tokens or `authorize`.
   bool no_tokens = false;
+  /// Names of events that a channel without the right `broadcast` may send to the handler `events`.
+  /// They never reach other clients. A star at the end matches any suffix.
+  std::vector<std::string> reader_events{};
 };
 
 } // namespace rollcall::gateway

@@ -48,6 +48,7 @@ admission authenticator::ask_application(credentials who, const grant& of_token)
     return awaits_keys{"the application could not decide: try again"};
   auto* rights = std::get_if<grant>(&decided);
   if (rights == nullptr) return std::get<std::string>(std::move(decided));
+  if (!rights->subject && !rights->everything) rights->subject = of_token.subject;
   if (!rights->expires) rights->expires = of_token.expires;
   if (rights->claims.view().size() == 0) rights->claims = of_token.claims;
   return std::move(*rights);

@@ -20,13 +20,14 @@ bool names_many_topics(const access_request& x) noexcept { return x.is_prefix ||
 unsigned held_permissions(const grant& rights, const access_request& x) noexcept {
   if (rights.everything) return ~0U;
   const bool many = names_many_topics(x);
-  unsigned held = x.admitted ? right::read | right::track | right::broadcast : 0U;
+  unsigned held = 0;
   for (const auto& [pattern, bits] : rights.topics)
     if ((bits & ~held) != 0 && (!many || pattern.ends_with('*')) && matches(pattern, x.topic))
       held |= bits;
   for (const auto& [name, bits] : rights.literal_topics)
     if (!many && name == x.topic) held |= bits;
-  return held;
+  // A caller who is a guest in this topic stays one, so added permissions do not free her key.
+  return held | ((held & as_guest(~0U)) != 0 ? as_guest(x.added) : x.added);
 }
 
 bool holds_in_any_role(unsigned held, right one) noexcept {
@@ -170,7 +171,7 @@ std::string denial_text(const grant& rights, const access_request& x, denial why
   case denial::key_of_guest:
     return "a guest cannot choose its key: omit the key, or send a token that has the claim sub";
   case denial::other_key:
-    return "the key must equal the token's sub claim";
+    return "the key must equal the token's sub claim: omit the key, or use a token of that user";
   case denial::not_backend:
     if (x.what == access_to::scrape)
       return "only the backend may read /metrics here: send a token that has the permission "

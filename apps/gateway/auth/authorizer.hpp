@@ -43,7 +43,7 @@ struct access_request {
   bool is_prefix = false;   ///< it concerns all topics that start with `topic`
   way_in way = way_in::http;
   std::string_view guest_key{}; ///< the key that this connection has as a guest
-  bool admitted = false;        ///< the application's `joins` handler has opened the topic
+  unsigned added = 0;           ///< the permissions that `answer::admit` has named for the topic
 };
 
 enum class caller_role : std::uint8_t {

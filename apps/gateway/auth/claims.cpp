@@ -55,6 +55,20 @@ std::vector<std::string> scope_words(std::string_view text) {
   return words;
 }
 
+/// `find` returns the value for one of the `meta_claims`, or an absent one.
+template <class Find>
+meta replace_claims(meta data, const std::vector<std::string>& meta_claims, Find find) {
+  if (meta_claims.empty() || !data.valid()) return data;
+  auto value = data.to_value();
+  auto& fields = std::get<meta_value::map>(value.data());
+  for (const auto& text : meta_claims) {
+    const auto wanted = split_meta_claim(text);
+    std::erase_if(fields, [&](const auto& x) { return x.first == wanted.field; });
+    if (const meta_view claim = find(wanted)) fields.emplace_back(wanted.field, claim);
+  }
+  return meta{value};
+}
+
 } // namespace
 
 meta_view find_claim(meta_view claims, std::string_view path) {
@@ -98,16 +112,15 @@ std::string check_meta_claims(const std::vector<std::string>& meta_claims) {
 }
 
 meta with_claims(meta data, const std::vector<std::string>& meta_claims, const grant& rights) {
-  if (meta_claims.empty() || !data.valid()) return data;
-  auto value = data.to_value();
-  auto& fields = std::get<meta_value::map>(value.data());
-  for (const auto& text : meta_claims) {
-    const auto wanted = split_meta_claim(text);
-    std::erase_if(fields, [&](const auto& x) { return x.first == wanted.field; });
-    if (const auto claim = find_claim(rights.claims.view(), wanted.path))
-      fields.emplace_back(wanted.field, claim);
-  }
-  return meta{value};
+  return replace_claims(std::move(data), meta_claims, [&](const meta_claim& x) {
+    return find_claim(rights.claims.view(), x.path);
+  });
+}
+
+meta with_copied_claims(meta data, const std::vector<std::string>& meta_claims,
+                        const meta& copied) {
+  return replace_claims(std::move(data), meta_claims,
+                        [&](const meta_claim& x) { return copied.view()[x.field]; });
 }
 
 } // namespace rollcall::gateway

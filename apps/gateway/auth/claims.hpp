@@ -27,5 +27,7 @@ std::string check_meta_claims(const std::vector<std::string>& meta_claims);
 /// whose claim is missing is removed, so the client can never set it. The result is invalid if
 /// `data` is, or if it gets too large. Requires that `check_meta_claims` found nothing.
 meta with_claims(meta data, const std::vector<std::string>& meta_claims, const grant&);
+/// The same without the token. `copied` is what `with_claims` has made of an empty meta.
+meta with_copied_claims(meta data, const std::vector<std::string>& meta_claims, const meta& copied);
 
 } // namespace rollcall::gateway

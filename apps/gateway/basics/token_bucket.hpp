@@ -32,9 +32,9 @@ public:
     if (last_ != instant{}) last_ -= time;
   }
 
-  /// Returns when there is a token. Requires that `take` has returned false.
+  /// Returns when there is a token. That time is in the past if there is one already.
   instant next() const {
-    const std::chrono::duration<double> wait{std::min((1.0 - tokens_) / rate_, 3600.0)};
+    const std::chrono::duration<double> wait{std::clamp((1.0 - tokens_) / rate_, 0.0, 3600.0)};
     return last_ + std::chrono::ceil<std::chrono::milliseconds>(wait);
   }
 

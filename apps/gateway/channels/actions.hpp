@@ -66,7 +66,7 @@ struct update_meta {
   std::string topic;
   std::string key;
   rollcall::meta meta;
-  std::string ref; ///< JSON text
+  std::string ref; ///< JSON text; empty if the client has not asked for it, and gets no reply
 };
 /// To all others of the topic.
 struct broadcast {

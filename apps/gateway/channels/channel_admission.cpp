@@ -80,7 +80,8 @@ channel_admission::verdict channel_admission::on_answer(std::string_view topic,
 
 void channel_admission::accept(std::string_view topic, const answer::outcome& how) {
   state_ = state::admitted;
-  grants_all_ = how.what == answer::outcome::kind::ok && !is_reserved_topic(topic);
+  constexpr auto of_channels = right::read | right::track | right::broadcast;
+  added_permissions_ = is_reserved_topic(topic) ? 0 : how.added_rights & of_channels;
 }
 
 std::string channel_admission::complete_reply(std::string reply) {

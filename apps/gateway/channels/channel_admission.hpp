@@ -44,8 +44,8 @@ public:
   std::unique_ptr<join_request> take_join() noexcept { return std::move(join_); }
   /// Returns the payload of the join, which every question repeats.
   const meta& payload() const noexcept { return payload_; }
-  /// Returns true if the handler has granted all permissions in the topic.
-  bool grants_all() const noexcept { return grants_all_; }
+  /// Returns the permissions that the handler has named in its last answer.
+  unsigned added_permissions() const noexcept { return added_permissions_; }
   /// Adds the handler's response to the gateway's reply to the join, which is a JSON object.
   std::string complete_reply(std::string reply);
 
@@ -65,7 +65,7 @@ private:
   std::string response_; ///< JSON fields, without braces
   std::string user_;     ///< of the last question
   state state_ = state::admitted;
-  bool grants_all_ = false;
+  unsigned added_permissions_ = 0;
 };
 
 } // namespace rollcall::gateway

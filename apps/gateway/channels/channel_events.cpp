@@ -26,10 +26,13 @@ bool asks_to_persist(const frame& f) {
 void channel_events::send(frame& f, channel_dialect dialect, const topic_access& access,
                           const std::string& key, instant now, actions& out) {
   if (!rate_.take(now)) return refuse_rate(out, f, "--update-rate");
-  // The application may handle an event that the client could not send to the others.
-  const auto as = shared_.setup.asks_events ? access.check(access_to::broadcast)
-                                            : access.require(access_to::broadcast, f, out);
-  if (!shared_.setup.asks_events && !as) return;
+  const auto as = access.check(access_to::broadcast);
+  if (!as && !is_for_readers(f, dialect)) {
+    auto why = access.explain(access_to::broadcast, as.why);
+    if (shared_.setup.asks_events)
+      why += "; to let only the handler `events` get this event, list it in `reader_events`";
+    return refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+  }
   if (!trim(f.payload_text).starts_with('{'))
     return refuse(out, f, "bad_payload", refused::what::payload, not_an_object);
   if (!may_send(f, dialect, out)) return;
@@ -60,6 +63,24 @@ void channel_events::send(frame& f, channel_dialect dialect, const topic_access&
                shared_.who.rights().claims};
   out.push_back(ask_application{id_, number, std::move(what), access.describe(),
                                 shared_.setup.answer_timeout});
+}
+
+bool channel_events::is_for_readers(const frame& f, channel_dialect dialect) const {
+  const auto* options = shared_.setup.options;
+  if (!shared_.setup.asks_events || options == nullptr || options->reader_events.empty())
+    return false;
+  const auto is_listed = [options](std::string_view name) {
+    return std::ranges::any_of(options->reader_events,
+                               [name](const std::string& x) { return matches(x, name); });
+  };
+  if (is_listed(f.event)) return true;
+  if (dialect != channel_dialect::realtime || f.event != "broadcast") return false;
+  // The name is read as the handler will get it, because parsers disagree about repeated fields.
+  const auto read = payload_as_meta(f.payload_text);
+  const auto* payload = std::get_if<meta>(&read);
+  if (payload == nullptr || !payload->valid()) return false;
+  const auto inner_name = payload->view()["event"].as_string();
+  return inner_name && is_listed(*inner_name);
 }
 
 bool channel_events::may_send(const frame& f, channel_dialect dialect, actions& out) const {

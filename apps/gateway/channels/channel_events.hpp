@@ -30,6 +30,8 @@ public:
   void add_time(instant::duration time) noexcept { rate_.add_time(time); }
 
 private:
+  /// Returns true if the handler takes this event from a client that may not broadcast.
+  bool is_for_readers(const frame&, channel_dialect) const;
   /// Returns false, and replies, if the options do not let a client send this event.
   bool may_send(const frame&, channel_dialect, actions&) const;
   broadcast make_event(const frame&, const access_decision&, const std::string& key);

@@ -8,6 +8,8 @@ namespace rollcall::gateway {
 
 void channel_presence::track(std::string key, meta data, bool then_listens, actions& out) {
   tracked_key_ = std::move(key);
+  if (shared_.who.copies_claims()) last_meta_ = data;
+  unconfirmed_refreshes_ = 0;
   out.push_back(
       start_tracking{address_.id, address_.topic, tracked_key_, std::move(data), then_listens});
 }
@@ -33,8 +35,7 @@ bool channel_presence::on_message(frame& f, const topic_access& access, instant 
 
 void channel_presence::untrack(const frame& f, actions& out) {
   shared_.tracks.forget(f.topic);
-  if (delayed_) out.push_back(replaced_reply(address_.join_ref, delayed_->ref, f.topic));
-  delayed_.reset();
+  drop_delayed_update(out);
   if (is_tracked()) out.push_back(stop_tracking{f.topic, std::exchange(tracked_key_, {})});
   reply(out, f, true, "{}");
 }
@@ -92,22 +93,46 @@ void channel_presence::update(frame& f, std::variant<meta, std::string> read, in
     return refuse(out, f, "bad_meta", refused::what::payload, std::get<std::string>(read));
   auto data = shared_.who.vouched(*sent);
   if (!data.valid()) return refuse_meta(out, f, data);
-  if (!delayed_ && shared_.updates.try_pass(now)) {
-    out.push_back(update_meta{address_.id, std::move(f.topic), tracked_key_, std::move(data),
-                              std::move(f.ref)});
-    return;
-  }
+  if (!delayed_ && shared_.updates.try_pass(now))
+    return send_update(std::move(data), std::move(f.ref), out);
   if (delayed_)
-    out.push_back(replaced_reply(address_.join_ref, delayed_->ref, f.topic));
+    drop_delayed_update(out);
   else
     shared_.updates.wait(f.topic);
   delayed_ = delayed_update{std::move(f.ref), std::move(*sent)};
 }
 
 void channel_presence::send_delayed_update(actions& out) {
-  out.push_back(update_meta{address_.id, address_.topic, tracked_key_,
-                            shared_.who.vouched(delayed_->data), delayed_->ref});
+  send_update(shared_.who.vouched(delayed_->data), std::move(delayed_->ref), out);
   delayed_.reset();
+}
+
+void channel_presence::send_update(meta data, std::string ref, actions& out) {
+  if (shared_.who.copies_claims() && data.valid()) last_meta_ = data;
+  out.push_back(
+      update_meta{address_.id, address_.topic, tracked_key_, std::move(data), std::move(ref)});
+}
+
+void channel_presence::drop_delayed_update(actions& out) {
+  if (delayed_ && !delayed_->ref.empty())
+    out.push_back(replaced_reply(address_.join_ref, delayed_->ref, address_.topic));
+  delayed_.reset();
+}
+
+// The update takes its turn like the client's own, so alternating tokens cannot exceed the rate.
+void channel_presence::refresh_claims() {
+  if (!is_tracked() || !shared_.who.copies_claims()) return;
+  if (shared_.who.vouched(last_meta_) == last_meta_ || (delayed_ && delayed_->ref.empty())) return;
+  ++unconfirmed_refreshes_;
+  if (delayed_) return; // It gets the claims when it is sent.
+  shared_.updates.wait(address_.topic);
+  delayed_ = delayed_update{{}, last_meta_};
+}
+
+bool channel_presence::on_updated(const std::string& ref, bool ok) noexcept {
+  if (unconfirmed_refreshes_ == 0 || !is_tracked()) return true;
+  if (ok && ref.empty()) --unconfirmed_refreshes_;
+  return ok;
 }
 
 bool channel_presence::can_keep_key(const topic_access& access) const {

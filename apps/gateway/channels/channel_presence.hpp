@@ -55,14 +55,23 @@ public:
   bool can_keep_key(const topic_access&) const;
   /// Replaces a reserved key that the client may no longer use, as when a guest signs in.
   void adapt_key(const topic_access&);
+  /// Schedules an update if the token's claims differ from those in the meta. Requires that no
+  /// track is in flight.
+  void refresh_claims();
+  /// Takes the result of an update. Returns false if the presence must leave, because it may still
+  /// be listed with the claims of an earlier token.
+  [[nodiscard]] bool on_updated(const std::string& ref, bool ok) noexcept;
 
 private:
   struct delayed_update {
-    std::string ref; ///< JSON text
+    std::string ref; ///< JSON text; empty for an update of `refresh_claims`
     meta data;       ///< It lacks the claims, because the token may change.
   };
 
   void untrack(const frame&, actions&);
+  void send_update(meta, std::string ref, actions&);
+  /// Tells the client that its delayed update is not carried out.
+  void drop_delayed_update(actions&);
   bool begin_track(const frame&, std::variant<meta, std::string> read, const topic_access&,
                    instant now, actions&);
 
@@ -70,6 +79,10 @@ private:
   const channel_address& address_;
   std::string tracked_key_, reserved_key_;
   std::optional<delayed_update> delayed_;
+  meta last_meta_; ///< of the last track or update; kept only if claims are copied
+  /// Counts the updates of `refresh_claims` that have not succeeded. One that an update of the
+  /// client has replaced never does.
+  unsigned unconfirmed_refreshes_ = 0;
   key_origin origin_;
   bool has_free_track_ = true; ///< The first track counts as part of the join.
 };

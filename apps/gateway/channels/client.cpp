@@ -65,7 +65,13 @@ actions client::receive(std::string_view text, instant now) {
 
 actions client::receive_binary(std::string_view bytes, instant now) {
   actions out;
-  take(decode_binary(bytes), now, out);
+  auto decoded = decode_binary(bytes);
+  if (const auto* bad = std::get_if<bad_frame>(&decoded))
+    if (const auto found = channels_.find(bad->topic);
+        found != channels_.end() && found->second.dialect() == channel_dialect::realtime)
+      out.push_back(send_text{
+          encode_push("null", "null", bad->topic, "system", not_broadcast(bad->topic, bad->why))});
+  take(std::move(decoded), now, out);
   return out;
 }
 
@@ -326,16 +332,19 @@ actions client::updated(channel_id id, const std::string& topic, const std::stri
                         const tracker_answer& answer) {
   actions out;
   const auto found = channels_.find(topic);
-  if (found != channels_.end() && id_of(*found) == id)
-    out.push_back(
-        found->second.address().reply(ref, answer.error.empty(), tracker_response(answer)));
+  if (found == channels_.end() || id_of(*found) != id) return out;
+  const bool ok = answer.error.empty();
+  if (!ref.empty()) out.push_back(found->second.address().reply(ref, ok, tracker_response(answer)));
+  if (!found->second.presence().on_updated(ref, ok))
+    fail(found, answer.error, "the meta cannot take the claims of the new token: join again",
+         departure::failed, out);
   return out;
 }
 
 actions client::replaced(const update_meta& x) {
   actions out;
   const auto found = channels_.find(x.topic);
-  if (found != channels_.end() && id_of(*found) == x.channel)
+  if (found != channels_.end() && id_of(*found) == x.channel && !x.ref.empty())
     out.push_back(replaced_reply(found->second.address().join_ref, x.ref, x.topic));
   return out;
 }

@@ -48,7 +48,12 @@ bool client_channel::admit(join_request& x, actions& out) {
     return false;
   may_read_ = access().allows(access_to::read);
   if (x.tracks) {
-    presence_.track(std::move(x.key), std::move(x.data), may_read_, out);
+    auto data = shared_.who.vouched(std::move(x.data));
+    if (!data.valid()) {
+      refuse_meta(out, to, data);
+      return false;
+    }
+    presence_.track(std::move(x.key), std::move(data), may_read_, out);
     return true;
   }
   if (x.realtime) {
@@ -73,6 +78,7 @@ bool client_channel::on_tracked(const tracker_answer& result, instant now, actio
     if (!reply_ref_.empty())
       out.push_back(address_.reply(reply_ref_, result.error.empty(), tracker_response(result)));
     presence_.on_answer(result, now);
+    presence_.refresh_claims();
     return true;
   }
   if (!result.error.empty()) {
@@ -84,6 +90,7 @@ bool client_channel::on_tracked(const tracker_answer& result, instant now, actio
   append_json_name(response, presence_.key());
   response.append(R"(,"ref":")").append(result.ref).append("\"}");
   accept_join(std::move(response), out);
+  presence_.refresh_claims();
   if (may_read_) out.push_back(start_listening{address_.id, address_.topic, address_.join_ref});
   return true;
 }
@@ -146,7 +153,7 @@ bool client_channel::has_permissions() const noexcept {
 }
 
 bool client_channel::suits(const client_identity& who) const noexcept {
-  const topic_access as{who, address_.topic, admission_.grants_all()};
+  const topic_access as{who, address_.topic, admission_.added_permissions()};
   return as.allows(access_to::use_key, presence_.key());
 }
 
@@ -159,6 +166,7 @@ bool client_channel::can_keep_key() const {
 void client_channel::on_new_identity() {
   events_.forget_sender();
   presence_.adapt_key(access());
+  if (state_ == phase::joined) presence_.refresh_claims(); // Otherwise `on_tracked` does that.
 }
 
 void client_channel::listen_if_allowed(actions& out) {

@@ -74,7 +74,7 @@ public:
 
 private:
   topic_access access() const noexcept {
-    return {shared_.who, address_.topic, admission_.grants_all()};
+    return {shared_.who, address_.topic, admission_.added_permissions()};
   }
   void accept_join(std::string response, actions&);
   void hold_back(frame&, actions&);

@@ -41,11 +41,25 @@ meta client_identity::vouched(meta data) const {
   return with_claims(std::move(data), options_->meta_claims, grant_);
 }
 
+std::string_view client_identity::advice_for_handlers(denial why) const noexcept {
+  if (options_ == nullptr || lacks_token_) return {};
+  if (why == denial::no_permission && options_->joins)
+    return "; `joins` can add the permission with `answer::admit`, but not with `answer::ok`";
+  if (why == denial::other_key && options_->authorize)
+    return "; `authorize` can allow another key by naming it in `grant::subject`";
+  return {};
+}
+
+std::string topic_access::explain(access_to what, denial why, std::string_view key) const {
+  return denial_text(who_.rights(), request_for(what, key), why)
+      .append(who_.advice_for_handlers(why));
+}
+
 access_decision topic_access::require(access_to what, const frame& f, actions& out,
                                       std::string_view key) const {
   const auto decided = check(what, key);
   if (decided) return decided;
-  auto text = denial_text(who_.rights(), request_for(what, key), decided.why);
+  auto text = explain(what, decided.why, key);
   if (f.event == "phx_join" && what == access_to::track)
     text += "; to listen without a presence, join with {track:false}";
   refuse(out, f, "unauthorized", refused::what::unauthorized, text);

@@ -36,6 +36,11 @@ public:
   bool lacks_token() const noexcept { return lacks_token_; }
   /// Returns a meta of the client with the claims of `meta_claims`.
   meta vouched(meta) const;
+  bool copies_claims() const noexcept {
+    return options_ != nullptr && !options_->meta_claims.empty();
+  }
+  /// Returns how the application's handlers could allow what is denied; empty if they cannot.
+  std::string_view advice_for_handlers(denial) const noexcept;
 
 private:
   client_identity(grant x, const gateway_options* options)
@@ -50,9 +55,9 @@ private:
 /// Asks the authorizer about one client in one topic. Both must outlive this view.
 class topic_access {
 public:
-  /// `admitted` means that the handler `joins` has granted all permissions in the topic.
-  topic_access(const client_identity& who, std::string_view topic, bool admitted = false) noexcept
-      : who_(who), topic_(topic), admitted_(admitted) {}
+  /// `added` has the permissions that the handler `joins` has named for the topic.
+  topic_access(const client_identity& who, std::string_view topic, unsigned added = 0) noexcept
+      : who_(who), topic_(topic), added_(added) {}
 
   access_decision check(access_to what, std::string_view key = {}) const noexcept {
     return decide(who_.rights(), request_for(what, key));
@@ -62,18 +67,20 @@ public:
   }
   /// Also replies to the frame if the access is denied.
   access_decision require(access_to, const frame&, actions&, std::string_view key = {}) const;
+  /// Returns what the client is told if `check` has denied the access.
+  std::string explain(access_to, denial, std::string_view key = {}) const;
   access_to needed_by(const join_request&) const noexcept;
   /// Returns what a handler of the application learns about the client.
   asker describe() const;
 
 private:
   access_request request_for(access_to what, std::string_view key) const noexcept {
-    return {what, topic_, key, false, way_in::socket, who_.guest_key(), admitted_};
+    return {what, topic_, key, false, way_in::socket, who_.guest_key(), added_};
   }
 
   const client_identity& who_;
   std::string_view topic_;
-  bool admitted_;
+  unsigned added_;
 };
 
 } // namespace rollcall::gateway

@@ -86,6 +86,11 @@ std::string not_persisted(std::string_view topic) {
   return system_error(topic, "persist").member("message", nothing_is_stored).close('}').take();
 }
 
+// The extension is not "broadcast", at which a page reloads its data.
+std::string not_broadcast(std::string_view topic, std::string_view why) {
+  return system_error(topic, "binary").member("message", why).close('}').take();
+}
+
 std::string no_tables(std::string_view topic) {
   return system_error(topic, "postgres_changes")
       .member("message", "this gateway has no database, so it will never send table changes")

@@ -52,6 +52,8 @@ inline constexpr std::string_view nothing_is_stored =
     "this gateway stores no messages: remove the settings persist and replay";
 /// Returns the event `system` for a broadcast with `persist`: without `ack`, replies are ignored.
 std::string not_persisted(std::string_view topic);
+/// Returns the same event for a binary broadcast that cannot be read.
+std::string not_broadcast(std::string_view topic, std::string_view why);
 
 /// What a client gets that wants changes of tables: the payload of the event `system`.
 std::string no_tables(std::string_view topic);

@@ -37,8 +37,16 @@ void application::ask(handler which, const request& what, asker who, way_in way,
   // Only an event that the client could not send itself has this flag, which `broadcast` sets.
   const auto has_spoken =
       is_event && !may_be_heard ? std::make_shared<std::atomic<bool>>(false) : nullptr;
-  auto conclude = [this, post, number, has_spoken](answer::outcome how) {
-    post([this, number, has_spoken, how = std::move(how)] {
+  // Such a channel joins without an error, so nothing else shows that it gets nothing.
+  const bool only_tracks =
+      !is_event && way == way_in::socket
+      && (who.permissions & (right::read | right::track)) == (0U | right::track);
+  auto conclude = [this, post, number, has_spoken, only_tracks](answer::outcome how) {
+    post([this, number, has_spoken, only_tracks, how = std::move(how)] {
+      if (only_tracks && how.what == kind::ok && how.added_rights == 0)
+        context_.warn_once("`joins` has said `ok` to a client without the permission read, which "
+                           "therefore gets no presences or events: add the permission with "
+                           "`answer::admit`, or call `answer::pass` if that is intended");
       const bool is_denied = has_spoken && *has_spoken;
       on_answer(number, is_denied ? answer::outcome{kind::refused, {}, "unauthorized", {}} : how);
     });

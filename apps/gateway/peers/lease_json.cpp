@@ -54,6 +54,11 @@ meta lease_meta(const meta& given, const gateway_options& options, const grant& 
   return is_backend(rights) ? given : with_claims(given, options.meta_claims, rights);
 }
 
+std::optional<meta> lease_claims(const gateway_options& options, const grant& rights) {
+  if (options.meta_claims.empty() || !rights.subject || is_backend(rights)) return std::nullopt;
+  return with_claims({}, options.meta_claims, rights);
+}
+
 std::string with_lease_meta(std::string_view body, const meta& data) {
   // Of two fields with one name, the last one counts.
   return std::string{body.substr(0, body.rfind('}'))} + R"(,"meta":)" + data.to_json() + "}";

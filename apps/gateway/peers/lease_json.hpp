@@ -32,6 +32,9 @@ struct lease_fields {
 std::variant<lease_fields, http_reply> read_lease_fields(std::string_view body);
 /// Returns the meta with the claims of `meta_claims`. The backend may set those fields itself.
 meta lease_meta(const meta& given, const gateway_options&, const grant&);
+/// Returns the fields that `lease_meta` takes from the token of a user. Returns nothing for other
+/// callers, or if no claims are copied.
+std::optional<meta> lease_claims(const gateway_options&, const grant&);
 /// Returns the body of a request with another meta. Requires a JSON object.
 std::string with_lease_meta(std::string_view body, const meta&);
 /// Returns the body of a response about a lease. Empty values are left out.

@@ -27,6 +27,9 @@ void lease_search::begin(request r, respond to) {
       if (!data.valid()) return to(tracker_error({{}, to_string(data.why()), data.why()}));
       r.body = with_lease_meta(r.body, data);
     }
+  if (!r.remove) r.claims = lease_claims(context_.options, r.rights);
+  if (r.claims && !r.claims->valid())
+    return to(tracker_error({{}, to_string(r.claims->why()), r.claims->why()}));
   const auto id = last_search_ += rounds_per_search;
   const auto deadline = context_.env.now() + timing::search_timeout;
   searches_.open(id, search{std::move(r), std::move(to), deadline, id, {}});
@@ -54,6 +57,7 @@ void lease_search::begin_round(std::uint64_t id) {
     json_writer out;
     out.open('{').member("lease", r.name).member("remove", r.remove).member("body", r.body);
     if (r.only_locate) out.member("locate", true);
+    if (r.claims) out.member("claims", r.claims->to_json());
     if (r.rights.subject) append_peer_name(out, "sub", *r.rights.subject);
     const auto write_trackable = [&](const auto& topics) {
       for (const auto& [topic, bits] : topics)
@@ -116,6 +120,9 @@ void lease_search::on_request(const std::string& from, const msg::lease_request&
   request r{
       peer_fields::text(in["lease"]), in["remove"] == true, peer_fields::text(in["body"]), {}};
   r.only_locate = in["locate"] == true;
+  if (in["claims"].is_string())
+    if (auto claims = meta::from_json(peer_fields::text(in["claims"])); claims.valid())
+      r.claims = std::move(claims);
   if (in["sub"].is_string()) r.rights.subject = in.name("sub");
   const auto read_trackable = [&](const char* field, auto& topics) {
     if (const auto* all = in[field].if_array())

@@ -1,5 +1,6 @@
 #include "gateway/peers/lease_table.hpp"
 
+#include "gateway/auth/claims.hpp"
 #include "gateway/auth/missing_permission.hpp"
 #include "gateway/peers/lease_json.hpp"
 #include "gateway/peers/recent_removals.hpp"
@@ -156,6 +157,7 @@ void lease_table::create(const std::string& topic, std::string_view body, const 
   context_.env.presences().track_lease(
       topic, key, data, *x.ttl,
       [this, to, topic, key, data, of_user, of_backend, pending, ttl = *x.ttl,
+       claims = lease_claims(context_.options, rights),
        warning = x.warning](const lease& which, const tracker_answer& a) {
         const bool cancelled = of_user && creations_.extract(pending).mapped().cancelled;
         if (!a.error.empty()) return to(tracker_error(a));
@@ -174,6 +176,7 @@ void lease_table::create(const std::string& topic, std::string_view body, const 
         made.topic = topic;
         made.key = key;
         made.meta = data;
+        made.claims = claims;
         made.ttl = ttl;
         if (of_user) assign_to_user(to_string(which));
         if (!of_user && !of_backend) assign_to_service(to_string(which));
@@ -219,16 +222,28 @@ void lease_table::serve(const request& r, const local_result& done) {
     if (wanted.key && *wanted.key != x.key)
       return done(error_reply(
           400, "bad_key", "the key of a lease cannot change: delete it, and create another one"));
+    if (!wanted.data) wanted.data = with_new_claims(r, x.meta);
     if (!wanted.data)
       return renew(r, which, wanted.ttl, lease_body(r.name, true, {}, wanted.warning), done);
     tracker.update_lease(
         which, *wanted.data, [this, r, which, wanted, done](const tracker_answer& updated) {
           if (!updated.error.empty()) return done(failure_of_lease(updated));
-          if (const auto now = records_.find(r.name); now != records_.end())
-            now->second.meta = wanted.data.value_or(meta{});
+          if (auto* now = find(r.name)) {
+            now->meta = wanted.data.value_or(meta{});
+            if (r.claims) now->claims = r.claims;
+          }
           renew(r, which, wanted.ttl, lease_body(r.name, true, updated.ref, wanted.warning), done);
         });
   });
+}
+
+// Values that the backend has set stay for as long as the claims do.
+std::optional<meta> lease_table::with_new_claims(const request& r, const meta& listed) {
+  const auto* known = find(r.name);
+  if (!r.claims || known == nullptr || !known->of_user || known->claims == r.claims)
+    return std::nullopt;
+  auto data = with_copied_claims(listed, context_.options.meta_claims, *r.claims);
+  return data == listed ? std::nullopt : std::optional{std::move(data)};
 }
 
 void lease_table::renew(const request& r, const lease& which, std::optional<millis> ttl,

@@ -39,6 +39,8 @@ public:
     lease local{}; ///< the lease of the tracker, while it is held
     std::string topic, key;
     rollcall::meta meta;
+    /// The `lease_claims` that were last copied into the meta. A handover leaves them unknown.
+    std::optional<rollcall::meta> claims;
     millis ttl{0};
     instant created{};                  ///< or adopted
     bool adopted = false;               ///< the tracker knows only the rest of its ttl
@@ -55,6 +57,7 @@ public:
     std::string body;
     grant rights;
     bool only_locate = false;
+    std::optional<meta> claims{}; ///< the caller's `lease_claims`
   };
   /// Gets nothing if the lease is not here. It is not called while the lease is moving.
   using local_result = std::function<void(std::optional<http_reply>)>;
@@ -119,6 +122,8 @@ private:
   std::vector<std::string> leases_of(const std::string& key) const;
   /// Ends the lease if it is in that topic, if any, and was made by then.
   void cancel(const std::string& name, const std::string& topic, instant before);
+  /// Returns the meta for a renewal that has none, if its user's claims have changed.
+  std::optional<meta> with_new_claims(const request&, const meta& listed);
   void renew(const request&, const lease&, std::optional<millis> ttl, std::string body,
              const local_result&);
 

@@ -48,6 +48,12 @@ std::string check_access_values(const gateway_options& o) {
   for (const auto& name : o.backend_events)
     if (const auto why = check_backend_event(name); !why.empty())
       return "--backend-event \"" + name + "\": " + std::string{why};
+  if (!o.reader_events.empty() && !o.events)
+    return "`reader_events` has no effect without the handler `events`: set both or none";
+  for (const std::string_view name : o.reader_events)
+    if (name.empty() || name.substr(0, name.size() - 1).contains('*'))
+      return "`reader_events` \"" + std::string{name}
+             + "\": give the name of an event, with a star only as its last character";
   for (const auto& [option, values] : {std::pair{"--jwt-issuer", &o.jwt_issuers},
                                        std::pair{"--jwt-audience", &o.jwt_audiences}})
     for (const auto& value : *values) {

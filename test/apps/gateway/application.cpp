@@ -20,6 +20,24 @@ namespace web = rollcall::gateway;
 
 std::string text(meta_view x) { return std::string{x.as_string().value_or("")}; }
 
+unsigned rights_in(meta_view names) {
+  unsigned bits = 0;
+  for (const auto x : names)
+    bits = bits
+           | (text(x.value) == "read"    ? web::right::read
+              : text(x.value) == "track" ? web::right::track
+                                         : web::right::broadcast);
+  return bits;
+}
+
+web::grant grant_of(meta_view x) {
+  web::grant result;
+  if (x["subject"]) result.subject = text(x["subject"]);
+  result.everything = x["everything"].as_bool().value_or(false);
+  for (const auto [topic, names] : x["topics"]) result.topics.emplace_back(topic, rights_in(names));
+  return result;
+}
+
 class test_link {
 public:
   void print(const meta& x) {
@@ -39,12 +57,23 @@ public:
     calls_.extract(x["call"].as_int().value_or(0)).mapped()(x["result"]);
   }
 
+  /// Returns the result of `authorize`.
+  web::grant grant() {
+    const std::lock_guard guard{mutex_};
+    return grant_;
+  }
+  void set_grant(web::grant x) {
+    const std::lock_guard guard{mutex_};
+    grant_ = std::move(x);
+  }
+
   std::atomic<bool> handlers_throw{false};
 
 private:
   std::mutex mutex_;
   std::map<std::int64_t, std::function<void(meta_view)>> calls_;
   std::int64_t last_call_ = 0;
+  web::grant grant_ = web::grant::all();
 };
 
 web::gateway_options::handler asking(test_link& test, const char* handler) {
@@ -62,6 +91,7 @@ web::gateway_options::handler asking(test_link& test, const char* handler) {
     test.call(handler, request, [to](meta_view result) {
       if (text(result) == "pass") return to.pass();
       if (text(result) == "ok") return to.ok();
+      if (result["admit"]) return to.admit(rights_in(result["admit"]));
       if (text(result) == "fail") return to.fail();
       if (!text(result).empty()) to.refuse(text(result));
     });
@@ -89,7 +119,7 @@ void add_seats_and_bans(const rollcall::tracker& guests, ban_database db, web::g
       const bool wants_seat = to.by_http() ? to.allows(right::track) : !who.key.empty();
       const bool has_seat = to.is_renewal() || !guests.get_by_key(who.topic, to.user()).empty();
       if (wants_seat && !has_seat && guests.count_keys(who.topic) >= 4) return to.refuse("full");
-      to.ok();
+      to.admit(right::read | right::track | right::broadcast);
     });
   };
 }
@@ -110,9 +140,9 @@ void add_handler(const std::string& name, test_link& test, web::gateway_options&
       test.call("departed", {{"why", why}}, [](meta_view) {});
     };
   if (name == "authorize")
-    o.authorize = [](const web::credentials& who) -> web::decision {
+    o.authorize = [&test](const web::credentials& who) -> web::decision {
       if (who.parameters.contains("throw")) throw std::runtime_error{who.parameters.at("throw")};
-      return web::grant::all();
+      return test.grant();
     };
   if (name == "fetch")
     o.fetch = [&test](const std::vector<std::string>& keys, const auto& done) {
@@ -146,6 +176,7 @@ int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): the test
     if (flag == "--allow") o.allow.push_back(value);
     if (flag == "--event-sender") o.event_sender = true;
     if (flag == "--backend-event") o.backend_events.push_back(value);
+    if (flag == "--reader-event") o.reader_events.push_back(value);
     if (flag == "--meta-claim") o.meta_claims.push_back(value);
     if (flag == "--join-rate") o.client.join_rate = std::stod(value);
     if (flag == "--update-rate") o.client.update_rate = std::stod(value);
@@ -185,6 +216,8 @@ int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): the test
       if (text(x["op"]) == "dispatch")
         static_cast<void>(
             (*users).async(rollcall::dispatch_msg{text(x["topic"]), caf::make_message(0)}).get());
+      if (text(x["op"]) == "authorize") test.set_grant(grant_of(x["grant"]));
+      if (text(x["op"]) == "ban") why = server.ban(text(x["key"]), std::chrono::hours{1});
       if (text(x["op"]) == "disconnect") why = server.disconnect(text(x["key"]));
       if (text(x["op"]) == "broadcast")
         why = server.broadcast(text(x["topic"]), text(x["event"]), meta{x["payload"].to_value()});

@@ -75,7 +75,7 @@ private:
   void on(client& c, const ask_application& x) {
     using kind = answer::outcome::kind;
     const auto what = answers_ & 2 ? kind::ok : answers_ & 4 ? kind::refused : kind::passed;
-    carry_out(c, c.answered(x.channel, x.number, {what, {{"n", 1}}, "no", {}}, now));
+    carry_out(c, c.answered(x.channel, x.number, {what, {{"n", 1}}, "no", {}, answers_ & 4 ? 7U : 0U}, now));
   }
   void on(client&, const expelled&) {}
   void on(client&, const stop_grace&) {}

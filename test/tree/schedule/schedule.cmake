@@ -63,7 +63,7 @@ set_tests_properties(
   PROPERTIES COST 200)
 set_tests_properties(
   canaries exhaustive_canaries simulation_known_seeds_1 simulation_known_seeds_2 crdt phoenix
-  schedules gateway_access gateway_deploy
+  schedules gateway_access gateway_deploy gateway_permissions
   container on_call upgrade gateway_browser gateway_channels gateway_hostile gateway_polls gateway_slow
   gateway_live_room gateway_lists gateway_rights gateway_soak own_connections upstream_actors
   gateway_quickstart gateway_seeds turnover

@@ -120,6 +120,49 @@ TEST_CASE("claims: an update that waits for its turn has them", "[gateway]") {
   CHECK(std::get<update_meta>(late.front()).meta.to_json() == R"({"name":"ada"})");
 }
 
+TEST_CASE("claims: a token that overtakes a join still gets into its meta", "[gateway]") {
+  const auto with_role = [](const std::string& role) {
+    auto rights = grant::all();
+    rights.subject = "ada";
+    rights.claims = {{"role", role}};
+    return rights;
+  };
+  gateway_options options;
+  options.meta_claims = {"role"};
+  const access_rules rules;
+  client c{options.client,
+           with_role("first"),
+           nullptr,
+           {.check = with_role, .asks_joins = true, .options = &options, .rules = &rules}};
+  const auto now = instant{} + std::chrono::hours{1};
+  const auto send = [&](const std::string& rest) { return c.receive(R"(["1","2",)" + rest, now); };
+  const auto join = [&](const std::string& rest) {
+    return std::get<ask_application>(send(rest).at(0)).channel;
+  };
+  c.answered(join(R"("other","phx_join",{"track":false}])"), 0, {}, now);
+  const auto id = join(R"("room","phx_join",{}])");
+  send(R"("other","access_token",{"access_token":"second"}])");
+  c.answered(id, 0, {}, now); // That answer is outdated.
+  const auto tracking = std::get<start_tracking>(c.answered(id, 0, {}, now).at(0));
+  CHECK(tracking.meta.to_json() == R"({"role":"second"})");
+  send(R"("other","access_token",{"access_token":"third"}])");
+  c.tracked(id, {"ref", {}}, now);
+  REQUIRE(c.wake_time() <= now);
+  const auto refresh = std::get<update_meta>(c.wake(now).at(0));
+  CHECK(refresh.meta.to_json() == R"({"role":"third"})");
+  const tracker_answer rejected{{}, "too_large"};
+  SECTION("the client gets no reply, and a later error is its own") {
+    CHECK(c.updated(id, "room", refresh.ref, {"ref", {}}).empty());
+    c.updated(id, "room", R"("3")", rejected);
+    CHECK(c.has_channel(id));
+  }
+  SECTION("the channel fails if a rejected update has taken the place of the new claims") {
+    CHECK(c.replaced(refresh).empty());
+    c.updated(id, "room", R"("3")", rejected);
+    CHECK_FALSE(c.has_channel(id));
+  }
+}
+
 TEST_CASE_METHOD(vouched_client, "guest: its key is random and its own", "[gateway]") {
   CHECK_THAT(outcome(send("phx_join", R"({"key":"guest:2"})")),
              ContainsSubstring("cannot choose its key"));

@@ -10,6 +10,7 @@ using namespace std::chrono_literals;
 namespace {
 
 using kind = answer::outcome::kind;
+constexpr auto all = right::read | right::track | right::broadcast;
 
 struct application_client {
   client_limits limits;
@@ -25,9 +26,9 @@ struct application_client {
                      now);
   }
   /// Returns the replies as "REF:ok " and "REF:REASON ".
-  static std::string replies(const actions& all) {
+  static std::string replies(const actions& done) {
     std::string out;
-    for (const auto& x : all) {
+    for (const auto& x : done) {
       const auto* sent = std::get_if<send_text>(&x);
       if (sent == nullptr) continue;
       const auto read = decode_frame(sent->text);
@@ -48,7 +49,7 @@ struct application_client {
     CHECK(asked.what.payload.view()["room"].as_int() == 7);
     // The reply has a `key` and a `ref` already.
     const auto out = c.answered(
-        asked.channel, 0, {kind::ok, {{"key", "bob"}, {"lines", 3}, {"ref", 7}}, {}, {}}, now);
+        asked.channel, 0, {kind::ok, {{"key", "bob"}, {"lines", 3}, {"ref", 7}}, {}, {}, all}, now);
     REQUIRE(out.size() == 1);
     id = std::get<start_tracking>(out[0]).channel;
     const auto joined = c.tracked(id, {"r", {}}, now);
@@ -86,9 +87,11 @@ TEST_CASE_METHOD(application_client, "application: a refused join leaves no chan
   // `pass` leaves it to the token, which has no rights here.
   ask = std::get<ask_application>(say("phx_join").at(0));
   CHECK(replies(c.answered(ask.channel, 0, {kind::passed, {}, {}, {}}, now)) == "3:unauthorized ");
-  // Topics of the nodes are not given away.
-  ask = std::get<ask_application>(say("phx_join", "{}", "rollcall:x").at(0));
+  ask = std::get<ask_application>(say("phx_join").at(0));
   CHECK(replies(c.answered(ask.channel, 0, {kind::ok, {}, {}, {}}, now)) == "4:unauthorized ");
+  // Topics of the nodes are not given away.
+  ask = std::get<ask_application>(say("phx_join", R"({"track":false})", "rollcall:x").at(0));
+  CHECK(replies(c.answered(ask.channel, 0, {kind::ok, {}, {}, {}, all}, now)) == "5:unauthorized ");
 }
 
 TEST_CASE_METHOD(application_client, "application: more events than it can answer are refused",

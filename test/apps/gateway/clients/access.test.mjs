@@ -1,13 +1,13 @@
 // Every kind of caller tries every action by every way in. The responses, and what listeners on two
 // gateways see, must be those of access_model.mjs. ACCESS_SEEDS=FIRST-LAST selects other cases.
 import assert from "node:assert/strict"
-import { Agent, request as httpRequest } from "node:http"
 import { isDeepStrictEqual } from "node:util"
 import { Model, randomCase, ruleText, topics } from "./access_model.mjs"
 import { application } from "./application.mjs"
-import { Program, raw, token, until, within } from "./harness.mjs"
+import { Program, raw, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import test from "./runner.mjs"
+import { http, longPoll, webSocket } from "./transports.mjs"
 
 const secret = "a secret of thirty-two bytes, or more"
 const root = { jwt: token({ root: true, topics: { "*": ["read", "track", "broadcast", "disconnect", "backend"] } }, { secret }) }
@@ -15,58 +15,6 @@ const wantedKeys = [undefined, "ada"], events = ["said", "rude", "news", "System
 const kindOfKey = key => /^guest:/.test(key) ? "guest" : /^[0-9a-f]{16}$/.test(key) ? "random" : key
 const banPath = (topic, key) => `api/${topic === "*" ? "" : `topics/${topic}/`}bans/${key}`
 let lastId = 0
-
-// With `fetch`, this suite would take much more CPU time.
-const agent = new Agent({ keepAlive: true })
-
-async function http(url, { jwt, origin }, method, path, body) {
-  const headers = { ...jwt && { authorization: `Bearer ${jwt}` }, ...origin && { origin } }
-  const response = await new Promise((resolve, reject) =>
-    httpRequest(`${url}/${path}`, { method, headers, agent }, resolve).on("error", reject).end(JSON.stringify(body)))
-  assert.ok(response.statusCode < 429, `${method} ${path}: ${response.statusCode}`)
-  let text = ""
-  await new Promise((resolve, reject) => response.setEncoding("utf8").on("error", reject).on("close", resolve).on("data", part => {
-    if ((text += part).includes("event: synced")) response.destroy()
-  }))
-  const ok = response.statusCode < 300
-  if (response.headers["content-type"].startsWith("application/json")) return { ok, ...JSON.parse(text) }
-  return { ok, shown: topics.filter(x => text.includes(`"topic":"${x}"`)) }
-}
-
-// A connection is { send, close }, where `send` returns whether the reply is "ok". Null: it was rejected.
-async function webSocket(where, path, { origin }) {
-  const socket = await raw(where, { path, origin }).catch(error => assert.equal(error.status, 403))
-  if (!socket) return null
-  const waiting = new Map()
-  socket.on("message", data => {
-    const x = JSON.parse(data), [, ref, , event, payload] = Array.isArray(x) ? x : [null, x.ref, null, x.event, x.payload]
-    if (event === "phx_reply") waiting.get(ref)(payload.status === "ok")
-  })
-  const send = (topic, event, payload) => within(new Promise(resolve => {
-    const ref = `${++lastId}`
-    waiting.set(ref, resolve)
-    socket.send(JSON.stringify(path.includes("vsn=2") ? ["1", ref, topic, event, payload] : { ref, topic, event, payload }))
-  }), `the reply to ${event}`)
-  return { send, close: () => socket.terminate() }
-}
-
-async function longPoll(home, through, caller) {
-  const path = "socket/longpoll?vsn=2.0.0"
-  let { token: session } = await http(home.url, caller, "GET", path)
-  const request = (method, body) => http(through.url, {}, method, `${path}&token=${encodeURIComponent(session)}`, body)
-  async function send(topic, event, payload) {
-    const ref = `${++lastId}`
-    assert.equal((await request("POST", ["1", ref, topic, event, payload])).status, 200)
-    for (;;) {
-      const polled = await request("GET")
-      assert.ok(polled.status < 300, JSON.stringify(polled))
-      session = polled.token
-      const reply = polled.messages?.map(x => JSON.parse(x)).find(x => x[1] === ref && x[3] === "phx_reply")
-      if (reply) return reply[4].status === "ok"
-    }
-  }
-  return session ? { send, close() {} } : null
-}
 
 // What the listeners on both gateways see, and should see, by the id in each payload and meta.
 class Audience {
@@ -177,8 +125,8 @@ class Trial {
     const several = await get("presences?topic=" + topics.join("&topic="))
     this.check("read several topics", several.ok && Object.keys(several.presences), topics.every(x => model.giving("read", x).length > 0) && readable)
     for (const prefix of ["", "realtime:room:", topics[0]]) {
-      const { ok, shown } = await get("changes?prefix=" + prefix)
-      this.check(`follow ${prefix}*`, ok && shown, model.may("read", prefix + "*") && readable.filter(x => x.startsWith(prefix)))
+      const { ok, text } = await get("changes?prefix=" + prefix), shown = ok && topics.filter(x => text.includes(`"topic":"${x}"`))
+      this.check(`follow ${prefix}*`, shown, model.may("read", prefix + "*") && readable.filter(x => x.startsWith(prefix)))
     }
     for (const topic of topics)
       for (const path of ["topics/", "presences?topic=", "changes?topic="])
@@ -234,7 +182,7 @@ async function startRound(t, rules, closed) {
   const args = ["--jwt-secret-file", file(secret), "--event-sender", "--backend-event", "news", "--meta-claim", "role",
     "--join-rate", "100000", "--update-rate", "100000", ...rules.flatMap(x => ["--allow", ruleText(x)])]
   const start = more => !closed ? Program.start([...more, ...args]) : application([...more, ...args], {
-    joins: ({ topic, claims, byHttp }) => !claims.root && closed[claims.role] === topic ? "closed" : byHttp ? "ok" : "pass",
+    joins: ({ topic, claims }) => !claims.root && closed[claims.role] === topic ? "closed" : "ok",
     events: ({ event, payload }) => [event, payload.event].includes("rude") ? "rude" : "pass",
   })
   const a = await start(["--name", "a"]), b = await start(["--name", "b", "--seed", a.ready.listen])

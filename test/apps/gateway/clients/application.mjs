@@ -3,6 +3,7 @@ import { dirname } from "node:path"
 import { Program } from "./harness.mjs"
 
 // `joins` and `events` return "pass", "ok", "fail" or the reason of a refusal, and `fetch` returns names by key.
+// `joins` may also return { admit: PERMISSIONS }. `authorize` is not called: it returns what the op of that name has set.
 // `isBanned` is the database of the manual's `joins`.
 // A handler that returns nothing gives no answer. `program.calls` has the requests, by handler.
 export async function application(args, handlers) {

@@ -4,7 +4,7 @@ import { get } from "node:http"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { EventSource } from "eventsource"
 import { application } from "./application.mjs"
-import { Program, WebSocket, connect, join, member, metas, named, patience, push, raw, token, until } from "./harness.mjs"
+import { Program, WebSocket, connect, join, member, metas, named, patience, push, raw, refusal, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import test from "./runner.mjs"
 
@@ -136,7 +136,7 @@ test("a disconnect and a lost permission take effect while joins decides", async
 
 for (const more of [{}, { authorize() {} }])
   test(`a publishable key connects, and joins gets nobody without a token${more.authorize ? ", with authorize" : ""}`, async t => {
-    const a = await embedded(t, { joins: () => "ok", ...more }, withTokens.slice(0, 2))
+    const a = await embedded(t, { joins: () => ({ admit: ["read"] }), ...more }, withTokens.slice(0, 2))
     const eve = await raw(a, { path: "/realtime/v1/websocket?vsn=2.0.0&apikey=sb_publishable_x" })
     const steps = [["phx_join", {}], ["phx_join", { config: {}, access_token: jwt("eve") }], ["access_token", { access_token: "a.b.c" }], ["phx_join", {}]]
     for (const [i, step] of steps.entries()) {
@@ -156,8 +156,32 @@ test("realtime-js tracks in a topic that it may not read", async t => {
   assert.deepEqual(channel.presenceState(), {})
 })
 
+test("a program that relied on more than its callers' permissions is told its step", async t => {
+  const a = await embedded(t, { joins: () => "ok", events: () => "pass" }, [...withTokens.slice(0, 2), "--allow", "track on online"])
+  const { channel, socket } = await tab(a, "online", {}, jwt("ada"))
+  await until(() => /said `ok` to a client without the permission read.*`answer::admit`/.test(a.log), "the warning")
+  assert.match((await refusal(socket, "staff")).message, /lacks the track permission.*`answer::admit`/)
+  assert.match((await push(channel, "say", {})).error.message, /lacks the broadcast permission.*`reader_events`/)
+  await until(() => /track permission.*`answer::admit`[^]*`reader_events`/.test(a.log), "both steps in the log")
+  const b = await embedded(t, { authorize() {} }, withTokens.slice(0, 2), "b")
+  await b.ask("authorize", { grant: { topics: { room: ["track"] } } })
+  assert.match((await refusal(connect(b, { authToken: jwt("ada") }), "room", { key: "bob" })).message, /omit the key.*`grant::subject`/)
+})
+
+test("the permissions of admit end when joins next says only ok", async t => {
+  const a = await embedded(t, { joins: ({ claims }) => claims.paid ? { admit: ["track"] } : "ok" }, withTokens)
+  const { channel } = await tab(a, "room", {}, jwt("ada", undefined, { paid: true }))
+  await push(channel, "access_token", { access_token: jwt("ada") })
+  await until(() => channel.state === "closed", "the end of the channel")
+})
+
+test("reader_events needs the handler, and names of events", async () => {
+  await assert.rejects(application(["--name", "a", "--reader-event", "vote"], {}), /has no effect without the handler `events`/)
+  await assert.rejects(application(["--name", "a", "--reader-event", "*:vote"], { events() {} }), /a star only as its last character/)
+})
+
 test("events learns whether its client may broadcast", async t => {
-  const a = await embedded(t, { events: () => "ok" }, withTokens)
+  const a = await embedded(t, { events: () => "ok" }, [...withTokens, "--reader-event", "s*"])
   for (const role of [undefined, "member"]) await push((await tab(a, "room", { track: false }, jwt("ada", role))).channel, "say", {})
   assert.deepEqual(a.calls.events.map(x => [x.mayBroadcast, x.byHttp]), [[false, false], [true, false]])
 })

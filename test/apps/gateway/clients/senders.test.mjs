@@ -193,6 +193,41 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
     assert.deepEqual(await shown("bot", 5), forged)
   })
 
+  test("a renewed token's claims replace those in a channel's and a lease's meta", async () => {
+    const [a, b] = await twoGateways(...tokens, "--allow", "read, track on room", "--meta-claim", "role")
+    const as = role => signed({ sub: "ada", role }), bob = await joined(client(b, { sub: "bob" }), "room")
+    const shows = (n, role) => until(() => metas(bob.presence, "ada").find(x => x.n === n && x.role === role), `the role ${role} in the meta ${n}`)
+    const ada = await joined(client(a, { sub: "ada", role: "moderator" }), "room", { meta: { n: 0 } })
+    await push(ada.channel, "update", { n: 1 })
+    const { lease } = await http(a, "POST", "topics/room/presences", as("moderator"), { meta: { n: 2 }, ttl: "1h" })
+    const renew = (where, jwt, body) => until(() => http(where, "PUT", `leases/${lease}`, jwt, body).then(x => x.status === 200 && x), "the renewal")
+    for (const [where, role] of [[a, "member"], [b, undefined], [b, "owner"]]) {
+      assert.ok((await push(ada.channel, "access_token", { access_token: as(role) })).ok)
+      await shows(1, role)
+      await renew(where, as(role))
+      await shows(2, role)
+    }
+    await renew(a, backend, { meta: { n: 2, role: "muted" } })
+    assert.equal((await renew(b, as("owner"))).ref, undefined, "the same claims cause no update")
+  })
+
+  test("a user cannot keep a claim by filling her meta", async () => {
+    const a = await gateway(...tokens, "--allow", "read, track on room", "--meta-claim", "role")
+    const ada = await joined(client(a, { sub: "ada", role: "admin" }, { rejoinAfterMs: () => patience }), "room", { meta: { text: "x".repeat(65_400) } })
+    await push(ada.channel, "access_token", { access_token: signed({ sub: "ada", role: "r".repeat(200) }) })
+    await until(() => ada.channel.state === "errored", "the end of the channel")
+    await until(async () => (await http(a, "GET", "topics/room", backend)).count === 0, "her leave")
+  })
+
+  test("realtime-js is told that a binary broadcast is dropped", async t => {
+    const notices = [], channel = realtime(t, await gateway()).channel("room").on("system", {}, x => notices.push(x))
+    assert.equal(await subscribe(channel), "SUBSCRIBED")
+    await channel.send({ type: "broadcast", event: "bytes", payload: new ArrayBuffer(4) })
+    const { status, extension, message } = await until(() => notices[0], "the notice")
+    assert.deepEqual([status, extension, channel.state], ["error", "binary", "joined"])
+    assert.match(message, /must be JSON/)
+  })
+
   test("realtime-js: senders, reserved names, and a guest who signs in and out", async t => {
     const a = await gateway(...tokens, "--allow", "read, track, broadcast on realtime:lobby for guests", "--event-sender", "--backend-event", "news")
     let jwt = "sb_publishable_key"

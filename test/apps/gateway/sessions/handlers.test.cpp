@@ -1,4 +1,5 @@
 // Handlers that answer late or never, and tokens that change while they decide.
+#include "gateway/auth/rules.hpp"
 #include "test/apps/gateway/engine_rig.hpp"
 #include "test/catch.hpp"
 
@@ -8,6 +9,7 @@ struct slow_application {
   gateway_options with_handlers() {
     gateway_options o;
     o.joins = o.events = [this](const request&, const answer& to) { asked.push_back(to); };
+    o.reader_events = {"say"};
     o.departed = [this](std::uint64_t, std::string_view why) { departures.emplace_back(why); };
     return o;
   }
@@ -48,7 +50,9 @@ TEST_CASE_METHOD(slow_application, "handlers: a client that may only read is not
   const bool may_broadcast = GENERATE(false, true);
   grant rights;
   rights.topics = {{"room", may_broadcast ? right::read | right::broadcast : 0U | right::read}};
-  browser eve{a, {.asks_events = true}, rights}, bob{a};
+  const auto rules = std::get<access_rules>(access_rules::parse({}));
+  browser eve{a, {.asks_events = true, .options = &a.logic->options, .rules = &rules}, rights};
+  browser bob{a};
   for (auto* x : {&eve, &bob}) x->join("room");
   eve.push("room", "say");
   const bool answers_first = GENERATE(false, true);
