@@ -1,6 +1,9 @@
 #include "rollcall/gateway.hpp"
 
 #include "actors/callbacks/notices.hpp"
+#include "actors/messages/access.hpp"
+#include "actors/state/node_state.hpp"
+#include "actors/state/tracker_state.hpp"
 #include "base/file_watch.hpp"
 #include "base/platform.hpp"
 #include "cluster/mesh/address.hpp"
@@ -71,6 +74,15 @@ std::size_t allow_many_files() {
   ::setrlimit(RLIMIT_NOFILE, &files);
   const std::size_t all = files.rlim_cur;
   return all - std::min<std::size_t>(all / 2, 256 + for_operators);
+}
+
+/// A gateway stops neither its tracker nor its node. So its handles must not count as those of the
+/// program, or a tracker that the program has forgotten would hang the exit without a notice.
+void make_handles_uncounted(tracker& t, cluster_node& node) {
+  using actors::access;
+  if (auto* state = access::state_of(t)) t = access::make_tracker(state->shared_from_this());
+  if (const auto& state = access::state_of(node))
+    node = access::make_node(state->shared_from_this());
 }
 
 } // namespace
@@ -568,6 +580,7 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   options.max_connections = std::min(options.max_connections, allow_many_files());
   auto files = impl::read_files(options);
   if (!files) return std::move(files.error());
+  make_handles_uncounted(t, node);
   auto x = std::make_unique<impl>(std::move(options), t, std::move(node));
   auto& c = x->shared;
   x->use(std::move(*files));
