@@ -242,8 +242,6 @@ using inner_shard =
 
 /// The number by which another node asks a shard for the reader of its tracker. No actor has it.
 inline constexpr cluster::actor_number reader_number{};
-/// 0.17.0 also asks for the reader by this number, and fails each `page_msg` if it finds nobody.
-inline constexpr cluster::actor_number paging_reader_number{.life = {.salt = 1}};
 
 } // namespace rollcall::actors
 

@@ -198,7 +198,6 @@ void peer_lives::correct(peer& p, const frame& f, const incarnation& known) {
   if (p.corrected && ctx_.now - *p.corrected < ctx_.opt.broadcast_period) return;
   p.corrected = ctx_.now;
   auto h = sender_.heartbeat();
-  h.answers_syncs = true;
   replica_id higher{f.from.name, known};
   if (!find_clock(h.clocks, higher)) h.clocks.emplace_back(std::move(higher), 0);
   ctx_.box.send(f.from.name, h);

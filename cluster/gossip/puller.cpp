@@ -67,7 +67,6 @@ void puller::ask(peer& p, std::optional<answer_position> at) {
   f.clocks = {sender_.own_clock(), {p.life->id, p.life->copy->prefix}};
   f.at = std::move(at);
   f.read_proof = p.pull.read();
-  f.answers_syncs = true;
   f.drained_offers = sender_.drained_offers(p);
   ctx_.box.send(p.life->id.name, f);
 }

@@ -308,7 +308,6 @@ frame sender::heartbeat() const {
 frame sender::heartbeat_to(const peer& p) const {
   auto f = heartbeat();
   if (p.up()) f.clocks.emplace_back(p.life->id, p.life->copy->prefix);
-  f.answers_syncs = true;
   f.drain_heard = p.up() && p.life->lease;
   f.drained_offers = drained_offers(p);
   return f;

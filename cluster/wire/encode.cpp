@@ -510,7 +510,6 @@ private:
   }
 
   void sync_fields() {
-    if (frame_.answers_syncs) number(tag_answers_syncs), number(0);
     if (frame_.wants_ack) number(tag_wants_ack), number(0);
     mark(tag_sync_request, frame_.sync_request);
     mark(tag_sync_response, frame_.sync_response);

@@ -100,9 +100,6 @@ struct frame {
   std::shared_ptr<const void> storage = nullptr;
   /// Heartbeat: the audit's sum of the sender's own slice, at its clock in `clocks`.
   std::optional<std::uint64_t> sum = std::nullopt;
-  /// Must be set in every frame that names the receiver in `clocks`. Otherwise 0.17.0 ignores this
-  /// node's sync requests. It is only sent: `decode` skips it.
-  bool answers_syncs = false;
   bool wants_ack = false; ///< Heartbeat with deltas: the receiver must acknowledge it at once.
   std::optional<sync_mark> sync_request{};
   std::optional<sync_mark> sync_response{};
@@ -193,7 +190,7 @@ bool peek_deltas(std::string_view bytes) noexcept;
 
 namespace format {
 
-/// The tags 3, 7 and 22 are reserved. Readers skip them.
+/// The tags 3, 7, 14 and 22 are reserved. Readers skip them.
 enum frame_tag : std::uint64_t {
   tag_from = 1,
   tag_clocks = 2,
@@ -206,8 +203,7 @@ enum frame_tag : std::uint64_t {
   tag_clock_ahead = 11, ///< a flag: the field is empty
   tag_drain_heard = 12, ///< a flag: the field is empty
   tag_oldest_change = 13,
-  tag_answers_syncs = 14, ///< a flag: the field is empty
-  tag_wants_ack = 15,     ///< a flag: the field is empty
+  tag_wants_ack = 15, ///< a flag: the field is empty
   tag_sync_request = 16,
   tag_sync_response = 17,
   tag_leaving = 18,

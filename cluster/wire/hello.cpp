@@ -47,6 +47,7 @@ std::vector<std::uint16_t> differing(const std::vector<std::uint16_t>& a,
 
 namespace {
 
+/// The tags 14 and 17 are reserved. Readers skip them.
 enum : std::uint64_t {
   says_versions = 1,
   says_cluster = 2,
@@ -61,10 +62,8 @@ enum : std::uint64_t {
   says_asks = 11,  // number of buckets, those that are asked for
   says_release = 12,
   says_passages = 13,
-  says_dispatch_batches = 14,
   says_discovery_left = 15,
   says_departed = 16, // one field for each
-  says_knows_keys = 17,
 };
 constexpr unsigned required =
     1u << says_versions | 1u << says_cluster | 1u << says_node | 1u << says_incarnation;
@@ -158,16 +157,14 @@ bool read_field(std::uint64_t tag, reader& r, hello& x) {
     return read_asks(r, x.asks.emplace());
   case says_release:
     return text(x.release, 0);
-  case says_dispatch_batches:
-    return true;
   case says_passages:
     x.passages = true;
     return true;
   case says_discovery_left:
     x.discovery_left = read_ms(r);
     return r.ok();
-  default: {
-    assert(tag == says_member || tag == says_departed);
+  case says_member:
+  case says_departed: {
     auto& all = tag == says_member ? x.members : x.departed;
     if (all.size() == max_hello_members) return false;
     auto& m = all.emplace_back();
@@ -175,6 +172,8 @@ bool read_field(std::uint64_t tag, reader& r, hello& x) {
     m.address = r.blob(1, max_hello_text);
     return r.ok();
   }
+  default: // a reserved tag
+    return true;
   }
 }
 
@@ -244,9 +243,6 @@ std::string encode(const hello& x) {
     flush(says_asks);
   }
   if (x.passages) w.field(says_passages, std::string_view{});
-  // Without these two, 0.17.0 sends this node no batches and no key messages.
-  w.field(says_dispatch_batches, std::string_view{});
-  w.field(says_knows_keys, std::string_view{});
   if (x.discovery_left) {
     b.varint(ms(*x.discovery_left));
     flush(says_discovery_left);

@@ -58,7 +58,7 @@ struct hello_question {
 // -- hellos -------------------------------------------------------------------
 
 /// The oldest release that this one links with.
-inline constexpr std::string_view oldest_peer_release = "0.17.0";
+inline constexpr std::string_view oldest_peer_release = "1.0.0";
 
 struct hello {
   /// A tracker that runs on the node. The pool size must be the same on all nodes, and the

@@ -23,6 +23,6 @@ TEST_CASE("seeds give their recorded fingerprints", "[large]") {
     single.faults = {&kind};
     of_single_faults = of_single_faults * 31 + fingerprint(single, 4);
   }
-  CHECK(of_single_faults == 0x32ac51bf24ab9872U);
-  CHECK(fingerprint(all, 60) == 0xb2bf50983fb24155U);
+  CHECK(of_single_faults == 0x64582b3de383fe45U);
+  CHECK(fingerprint(all, 60) == 0x1ada718acfd1be12U);
 }

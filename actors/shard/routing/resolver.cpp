@@ -102,8 +102,7 @@ void resolver::resolve(const resolve_msg& call, const reply_to<resolve_reply>& r
 cluster::resolved resolver::find_actors(const std::vector<cluster::actor_number>& who) const {
   cluster::resolved result{std::vector<cluster::held_actor>(who.size())};
   for (std::size_t i = 0; i < who.size(); ++i)
-    if (who[i].actor == reader_number.actor
-        && (who[i].life == reader_number.life || who[i].life == paging_reader_number.life))
+    if (who[i].actor == reader_number.actor && who[i].life == reader_number.life)
       result.handles[i] = caf::actor_cast<caf::strong_actor_ptr>(shard_.tracker.reader());
     else if (who[i].life == state_.self().inc && state_.table().count_of_actor(who[i].actor) != 0)
       result.handles[i] = shard_.memory.monitors.find(who[i].actor);

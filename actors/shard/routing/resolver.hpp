@@ -20,7 +20,7 @@ public:
   /// Replies when each shard and node that the pids name has responded or failed.
   void resolve(const resolve_msg&, const reply_to<resolve_reply>&) const;
   /// Returns the handle of each actor that this incarnation tracks, and null for all others.
-  /// `reader_number` and `paging_reader_number` stand for the tracker's reader.
+  /// `reader_number` stands for the tracker's reader.
   cluster::resolved find_actors(const std::vector<cluster::actor_number>&) const;
 
 private:

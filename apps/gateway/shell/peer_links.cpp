@@ -20,10 +20,6 @@ namespace {
 constexpr const char* meeting_topic = "gateways";
 constexpr const char* starting_topic = "starting";
 constexpr const char* bans_topic = "bans";
-/// Release 0.17.0 sends events, bans and questions only to gateways that have these fields in their
-/// metas. Nothing reads them here.
-constexpr const char *repeats_field = "repeats", *confirms_field = "confirms",
-                     *shows_field = "shows", *bans_field = "bans";
 
 std::string inbox_topic(const std::string& gateway) { return "polls:" + gateway; }
 
@@ -133,9 +129,7 @@ expected<std::unique_ptr<peer_links>> peer_links::start(caf::actor_system& syste
   std::unique_ptr<peer_links> x(new peer_links(system, *gateways, e.name));
   const auto inbox = std::make_shared<peer_inbox>(e);
   x->receiver_ = system.spawn<peer_receiver>(inbox);
-  if (auto ref =
-          gateways->track(x->receiver_, inbox_topic(e.name), "polls", {{repeats_field, true}});
-      !ref)
+  if (auto ref = gateways->track(x->receiver_, inbox_topic(e.name), "polls"); !ref)
     return std::move(ref.error());
   if (auto ref = gateways->track(x->receiver_, starting_topic, e.name); !ref)
     return std::move(ref.error());
@@ -143,9 +137,7 @@ expected<std::unique_ptr<peer_links>> peer_links::start(caf::actor_system& syste
   if (!e.bans.empty())
     if (auto ref = gateways->track(x->receiver_, bans_topic, e.name); !ref)
       return std::move(ref.error());
-  if (auto ref = gateways->track(x->receiver_, meeting_topic, e.name,
-                                 {{confirms_field, true}, {shows_field, true}, {bans_field, true}});
-      !ref)
+  if (auto ref = gateways->track(x->receiver_, meeting_topic, e.name); !ref)
     return std::move(ref.error());
   const auto changed = [inbox](std::uint32_t, const auto&) {
     inbox->put(0, [](engine& to) { to.others->on_peers_changed(); });

@@ -60,7 +60,7 @@ auto inspect(Inspector& f, update_with_msg& x) {
                         compat::field("topic", x.topic), compat::field("key", x.key));
 }
 
-/// 0.17.0 expects the field `code`.
+/// 1.0.0 expects the field `code`.
 template <class Inspector>
 auto inspect(Inspector& f, track_many_reply& x) {
   auto code = errc::none;

@@ -58,7 +58,7 @@ TEST_CASE("CAF and fmt show values as text that people can read") {
   CHECK(fmt::format("{}", std::vector{ada().who, ada().who}) == "[a#17, a#17]");
 }
 
-TEST_CASE("counters travel in the form that 0.17.0 reads") {
+TEST_CASE("counters travel in the form that 1.0.0 reads") {
   rollcall::tracker_stats stats;
   stats.lags_negative = 3;
   stats.busy_sum_us = 4;

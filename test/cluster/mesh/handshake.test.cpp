@@ -97,13 +97,13 @@ TEST_CASE("a node without a common version is refused, and the message says whic
   CHECK(find<up>(a.hears(7, packet_kind::hello, b)) != nullptr);
 }
 
-TEST_CASE("a node before 0.17.0 is refused on every path, and both sides are told what to do") {
+TEST_CASE("a node before 1.0.0 is refused on every path, and both sides are told what to do") {
   auto options = of_m();
-  options.release = "1.0.0";
+  options.release = "1.1.0";
   options.seeds = {{"10.0.0.98", 1}};
   m a{options};
   auto b = node("b");
-  b.release = GENERATE("", "0.4.0", "0.9.0", "0.16.0", "0.16.99", "0.", "unreadable");
+  b.release = GENERATE("", "0.4.0", "0.9.0", "0.17.0", "0.100.0", "0.", "unreadable");
   CAPTURE(b.release);
   actions todo;
   SECTION("it dials") { todo = a.hears(7, packet_kind::hello, b); }
@@ -118,8 +118,8 @@ TEST_CASE("a node before 0.17.0 is refused on every path, and both sides are tol
   REQUIRE(why);
   CHECK(why->code == errc::version_mismatch);
   CHECK(why->message
-        == "b runs rollcall " + (b.release.empty() ? "before 0.17.0" : b.release)
-               + ", which is too old for m with rollcall 1.0.0: upgrade all older nodes to 0.17.0 "
+        == "b runs rollcall " + (b.release.empty() ? "before 1.0.0" : b.release)
+               + ", which is too old for m with rollcall 1.1.0: upgrade all older nodes to 1.0.0 "
                  "first");
   REQUIRE(find<refused>(todo) != nullptr);
   CHECK(find<refused>(todo)->code == errc::version_mismatch);
@@ -128,9 +128,9 @@ TEST_CASE("a node before 0.17.0 is refused on every path, and both sides are tol
   CHECK(a.machine.stats().refused[errc::version_mismatch] == 1);
 }
 
-TEST_CASE("a node of 0.17.0 or later gets a link") {
+TEST_CASE("a node of 1.0.0 or later gets a link") {
   auto b = node("b");
-  b.release = GENERATE("0.17.0", "0.17.1", "0.18.0", "0.100.0", "1.0.0", "1.0.0-rc1", "10.2.0");
+  b.release = GENERATE("1.0.0", "1.0.0-rc1", "1.0.1", "1.1.0", "1.100.0", "10.2.0");
   CAPTURE(b.release);
   CHECK(find<up>(m{}.hears(7, packet_kind::hello, b)) != nullptr);
 }

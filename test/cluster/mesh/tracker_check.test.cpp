@@ -92,7 +92,7 @@ TEST_CASE("a peer of another release is trusted when it does not list a tracker"
   hello peer;
   peer.node = "b";
   peer.inc = {2, 2};
-  peer.release = GENERATE("0.17.0", "1.0.0", "1.1.0");
+  peer.release = GENERATE("1.0.0", "1.1.0");
   const auto greeting = encode(peer);
   machine.step(received{1, packet_kind::hello, greeting}, 0s);
   REQUIRE(machine.links() == 1);

@@ -107,7 +107,7 @@ std::vector<recording> samples() {
   out.push_back({"bye_packet", pack(packet_kind::bye)});
   f = {};
   f.from = replica("node-b", 7);
-  f.answers_syncs = f.wants_ack = true;
+  f.wants_ack = true;
   f.sync_request = {3, 41};
   f.sync_response = {300, 42};
   f.leaving = {{replica("n1"), 5}, {replica("n2"), 500}};

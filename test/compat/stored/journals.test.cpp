@@ -119,8 +119,31 @@ TEST_CASE("a journal of 0.17.0 opens with all its entries") {
       });
 }
 
+TEST_CASE("a journal of 1.0.0 opens with all its entries") {
+  const rollcall::pid a{{"a", {1799458593821908, 16863016254873744976U}}, 19};
+  const rollcall::pid b{{"b", {1799458594408317, 4060917661908860104U}}, 19};
+  const rollcall::pid b_again{{"b", {1799458600821873, 6379720886545106844U}}, 19};
+  check_history("1.0.0", "café \"1\"", "zoë\\",
+                {
+                    {1799458593862, 2266077, "joined untracked operation", a, 1, ""},
+                    {1799458594163, 2266378, "left untracked operation", a, 1, ""},
+                });
+  check_history(
+      "1.0.0", "room:1", "eve",
+      {
+          {1799458594673, 2266888, "joined untracked heartbeat", b, 1, "b"},
+          {1799458595187, 2267401, "left updated heartbeat", b, 1, "b"},
+          {1799458595187, 2267401, "joined untracked heartbeat", b, 3, "b"},
+          {1799458598385, 2270600, "hidden node_down down", b, 3, "", 1799458595337},
+          {1799458598930, 2271145, "shown node_down up", b, 3, "b"},
+          {1799458600074, 2272288, "hidden node_down down", b, 3, "", 1799458598938, true},
+          {1799458600993, 2273208, "joined untracked heartbeat", b_again, 1, "b"},
+          {1799458601597, 2273812, "left node_left bye", b_again, 1, "b", 1799458601597},
+      });
+}
+
 TEST_CASE("a node continues the journal of an earlier release") {
-  const std::string release = GENERATE("0.1.0", "0.17.0");
+  const std::string release = GENERATE("0.1.0", "0.17.0", "1.0.0");
   const std::string copy =
       std::filesystem::temp_directory_path() / fmt::format("rollcall-stored-{}", ::getpid());
   std::filesystem::copy_file(journal_of(release), copy,

@@ -175,11 +175,14 @@ TEST_CASE("the CLI opens a settings file of 0.2.0 that was saved on Windows") {
   CHECK(x.log_level == "debug");
 }
 
-TEST_CASE("the CLI opens a gateway's settings file of 0.17.0 with all its values") {
+// The file of 1.0.0 has the same values, and also `state-directory`.
+TEST_CASE("the CLI opens a gateway's settings file of 0.17.0 or 1.0.0 with all its values") {
+  const std::string release = GENERATE("0.17.0", "1.0.0");
   rollcall::gateway::gateway_options gateway;
   rollcall::tool::more_options more;
   more.add = [&](rollcall::tool::option_reader& all) { add_gateway_options(all, gateway); };
-  const auto x = open_in_cli("0.17.0/gateway.conf", more);
+  const auto x = open_in_cli(release + "/gateway.conf", more);
+  CHECK(gateway.state_directory == (release == "1.0.0" ? "state" : ""));
   check_0_17_0(x.tracker);
   check_0_17_0(x.cluster);
   check_0_17_0(gateway);
@@ -192,6 +195,17 @@ TEST_CASE("the CLI opens a gateway's settings file of 0.17.0 with all its values
   CHECK(x.log_level == "warning");
   CHECK(x.log_format == "json");
   CHECK(x.no_input);
+}
+
+TEST_CASE("the CLI opens the settings file of a gateway of 1.0.0 without tokens") {
+  rollcall::gateway::gateway_options gateway;
+  rollcall::tool::more_options more;
+  more.add = [&](rollcall::tool::option_reader& all) { add_gateway_options(all, gateway); };
+  CHECK(open_in_cli("1.0.0/no-tokens.conf", more).cluster.node_name == "a");
+  CHECK(gateway.http == "127.0.0.1:4080");
+  CHECK(gateway.trusted_proxies == strings{"127.0.0.0/8"});
+  CHECK(gateway.no_tokens);
+  CHECK(gateway.state_directory == "my state");
 }
 
 TEST_CASE("a program opens a CAF configuration of 0.1.0 with all its values") {

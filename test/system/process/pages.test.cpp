@@ -19,15 +19,11 @@ void check_pages_of(const std::string& program) {
   const auto reader = node->find_reader("peer", "lobby").value();
   const auto page = fixture::ask<page_reply>(system.get(), reader, page_msg{"room"});
   CHECK(page.value().presences.size() == 1);
-
-  // This is the request of 0.17.0, which fails each `page_msg` to a node that has no such actor.
-  const pid paging_reader{{"peer", {.start_us = 0, .salt = 1}}, 0};
-  CHECK(lobby.resolve(paging_reader).value() == caf::actor_cast<caf::strong_actor_ptr>(reader));
 }
 
 } // namespace
 
-TEST_CASE("a node serves pages, and says so to 0.17.0") { check_pages_of(ROLLCALL_PROGRAM); }
+TEST_CASE("a node serves pages to another process") { check_pages_of(ROLLCALL_PROGRAM); }
 
 TEST_CASE("a node of the previous release serves pages", "[.older]") {
   const char* program = std::getenv("OLDER_ROLLCALL"); // NOLINT(concurrency-mt-unsafe)

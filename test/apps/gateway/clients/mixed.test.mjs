@@ -106,7 +106,7 @@ async function tappedPair(t, command, ...argsOfOld) {
 // A packet's letter and the start of its envelope (docs/internals/protocol.md).
 const envelopeOf = letter => letter + "RE\x01\x01\x00"
 
-test("the previous release knows that this one reads key messages, and so defers acknowledgments", { skip: !older }, async t => {
+test("the previous release defers the acknowledgments of its dispatches to this one", { skip: !older }, async t => {
   const { old, current, sent } = await tappedPair(t, "node")
   await current.ask("track", { as: "bob", topic: "room", key: "bob" })
   await until(async () => (await old.ask("dispatch", { topic: "room", text: "hello" })).nodes === 1, "a dispatch is sent")
