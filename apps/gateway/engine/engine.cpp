@@ -133,7 +133,10 @@ bool engine::apply_removals(follow_request& x) const {
 }
 
 void engine::enforce_ban(const std::string& topic, const std::string& key) {
-  if (streams->has_user(key)) apply_bans_to_streams();
+  const auto end = [&](const followed_topics& x) {
+    return ban_end(x.is_prefix ? "" : x.text, key);
+  };
+  if (streams->has_user(key)) streams->ban(topic, key, end, env.now());
   sessions->ban(topic, key);
   leases->ban(topic, key);
 }

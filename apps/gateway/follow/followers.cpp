@@ -17,6 +17,9 @@ constexpr std::size_t state_shares = 16;
 /// Long enough for the states of a thousand streams that reconnect together.
 constexpr std::chrono::seconds long_wait_for_turn{10};
 
+/// A subscription copies all banned topics and a state, so a burst of bans shares one.
+constexpr std::chrono::seconds rest_between_bans{1};
+
 constexpr std::string_view disconnected_error = "disconnected";
 
 std::string follower_user(const follow_request& x) {
@@ -114,11 +117,30 @@ void followers::apply_bans(const std::function<std::optional<millis>(follow_requ
     if (const auto end = update(x.request))
       end_stream(x, ban_list::reason, ban_list::message, now, end);
     if (!x.farewell.empty() || x.request.topics.banned == before) continue;
-    x.reset_reason = ban_list::reason;
-    drop_subscription(x);
-    send_next(x, now);
+    restart_after_ban(x, now);
   }
   give_turns(now);
+}
+
+void followers::ban(const std::string& topic, const std::string& subject,
+                    const std::function<std::optional<millis>(const followed_topics&)>& end,
+                    instant now) {
+  for (auto& [number, x] : all_) {
+    if (x.request.subject != subject || x.request.backend || !x.farewell.empty()) continue;
+    auto& topics = x.request.topics;
+    if (topics.is_ended_by_ban(topic))
+      end_stream(x, ban_list::reason, ban_list::message, now, end(topics));
+    else if (topics.includes(topic) && topics.banned.insert(topic).second)
+      restart_after_ban(x, now);
+  }
+  give_turns(now);
+}
+
+void followers::restart_after_ban(follower& x, instant now) {
+  if (std::exchange(x.reset_reason, ban_list::reason) == ban_list::reason)
+    x.rests_until = x.subscribed_at + rest_between_bans;
+  drop_subscription(x);
+  send_next(x, now);
 }
 
 bool followers::has_user(const std::string& subject) const {
@@ -308,7 +330,7 @@ void followers::send_next(follower& x, instant now) {
     if (!events.empty() && std::exchange(x.owes_id, false) && !x.request.topics.excluded.empty())
       add_id_to_first_event(events, x.request.topics.event_id());
   } else if (auto& queued = group_of(x).queued;
-             std::find(queued.begin(), queued.end(), &x) == queued.end()) {
+             now >= x.rests_until && !std::ranges::contains(queued, &x)) {
     queued.push_back(&x);
     x.queued_at = now;
   }

@@ -122,6 +122,10 @@ public:
   /// of a ban.
   /// A stream whose topics have changed gets its state again.
   void apply_bans(const std::function<std::optional<millis>(follow_request&)>& update, instant now);
+  /// Applies one new ban to that user's streams. An empty topic stands for all. `end` returns when
+  /// the bans end that close a stream. The cost does not depend on her other bans.
+  void ban(const std::string& topic, const std::string& subject,
+           const std::function<std::optional<millis>(const followed_topics&)>& end, instant now);
   /// Returns true if a stream of a user has this subject.
   bool has_user(const std::string& subject) const;
   /// Appends the subject of each stream.
@@ -153,6 +157,7 @@ private:
     bool writing = false;
     instant wrote_at{};
     instant opened_at{}, queued_at{}, subscribed_at{};
+    instant rests_until{}; ///< It does not ask for a turn before this time.
     token_expiry expiry{};
   };
 
@@ -167,6 +172,7 @@ private:
   template <class F>
   void change_backlog(follower&, F change);
   void drop_subscription(follower&);
+  void restart_after_ban(follower&, instant now);
   void start_over(follower&, instant now);
   void end_stream(follower&, std::string_view error, std::string_view message, instant now,
                   std::optional<millis> ban_end = {});

@@ -33,6 +33,10 @@ struct followed_topics {
   [[nodiscard]] bool exclude(const std::string& topic);
   /// Takes all topics from which the user is banned. Returns false if the stream must end.
   [[nodiscard]] bool set_banned(std::set<std::string> topics);
+  /// Returns true if a ban from that topic, or with an empty one from all, leaves it no topic.
+  bool is_ended_by_ban(const std::string& topic) const noexcept {
+    return topic.empty() || (!is_prefix && topic == text);
+  }
   /// Returns an event ID that names the excluded topics. An EventSource sends it when it
   /// reconnects.
   std::string event_id() const;

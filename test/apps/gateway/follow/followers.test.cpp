@@ -503,3 +503,19 @@ TEST_CASE("follow: a presence that leaves and joins with one ref makes no event"
                            {{followed("ada", 1), leave_reason::moved}, {followed("cy", 4)}}};
   CHECK(summarize(change_events({restart}, {}).parts.at(0)) == event_names{"join bob", "leave cy"});
 }
+
+TEST_CASE_METHOD(follow_fixture, "followers: a burst of bans costs a stream two subscriptions") {
+  auto& rooms = open_synced({.topics = {"room:", true}, .subject = "eve"});
+  auto& other = open_synced({.topics = {"hall"}, .subject = "eve"});
+  const auto end = [](const followed_topics&) { return std::optional<millis>{1h}; };
+  for (int i = 0; i < 1000; ++i) all.ban("room:" + std::to_string(i), "eve", end, now);
+  CHECK_FALSE(rooms.subscribed); // It gets nothing more from those topics.
+  now += 1s;
+  all.tick(now, 1001s);
+  CHECK((rooms.subscriptions == 3 && other.subscriptions == 1));
+  all.on_state(rooms.id, 0, {}, now);
+  CHECK(read(rooms) == event_names{"reset banned", "synced"});
+  all.ban("hall", "eve", end, now);
+  CHECK(read(other) == event_names{"end banned"});
+  CHECK(rooms.subscribed);
+}
