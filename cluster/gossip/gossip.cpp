@@ -292,6 +292,7 @@ std::vector<replica_info> gossip::replicas() const {
     all.push_back({p.life->id, p.life->up ? replica_status::up : replica_status::down,
                    p.life->copy->prefix, p.link.up, p.hears_us, p.life->is_synced() && !lacks_drained,
                    p.link.is_receiving(impl_->ctx_.now) || (lacks_drained && drained.is_receiving())});
+    all.back().presences = p.life->copy->living.size();
   }
   return all;
 }

@@ -278,6 +278,8 @@ struct replica_info {
   bool synced = false;    ///< we have merged all that it had when it first acknowledged us
   bool receiving = false; ///< its link has recently been in the middle of a message
   bool is_outdated = false; ///< of ourselves: a peer remembers a run that we cannot outbid
+  /// Of a peer: those in our copy, visible or not.
+  std::size_t presences = 0;
 };
 
 class gossip {

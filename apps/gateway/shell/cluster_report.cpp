@@ -1,5 +1,7 @@
 #include "gateway/shell/cluster_report.hpp"
 
+#include "actors/messages/access.hpp"
+#include "cluster/gossip/gossip.hpp"
 #include "json/cluster.hpp"
 
 #include <algorithm>
@@ -37,11 +39,15 @@ presence_counts count_presences(const tracker& t, std::size_t all, const node_st
   result.here = t.count_presences();
   result.by_node = all <= most_counted_one_by_one;
   if (!result.by_node) return result;
+  // The topics that only a down node had are not listed, so its presences are counted by the
+  // shards.
+  for (std::size_t shard = 0; shard < t.pool_size(); ++shard)
+    if (const auto replicas = actors::replicas_of(t, shard))
+      for (const auto& x : *replicas)
+        if (is_down(x.id.name)) result.of[x.id.name] += x.presences;
   std::vector<std::size_t> keys;
   keys.reserve(result.here);
   t.each_topic({}, [&](std::string_view topic, std::size_t) {
-    for (const auto p : t.dirty_list(topic))
-      if (is_down(p.replica().name)) ++result.of[p.replica().name];
     for (const auto p : t.list(topic)) {
       if (!is_down(p.replica().name)) ++result.of[p.replica().name];
       keys.push_back(std::hash<std::string_view>{}(p.key()));
