@@ -33,7 +33,7 @@ SUITES = {
     "apps/gateway/follow/": "gateway_changes",
     "apps/gateway/load/": "gateway_load gateway_slow",
     "apps/gateway/net/": "gateway_http gateway_tls gateway_providers gateway_hostile",
-    "apps/gateway/page/": "gateway_browser",
+    "apps/gateway/page/": "gateway_browser gateway_dashboard",
     "apps/gateway/peers/": "gateway_delivery gateway_leases gateway_removal",
     "apps/gateway/rooms/": "gateway_lists",
     "apps/gateway/server/": "gateway_sockets gateway_http gateway_start gateway_polls",

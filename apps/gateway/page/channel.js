@@ -2,25 +2,32 @@
 // back by itself, channels on it, and the list of who is present in a channel.
 
 const firstWait = 500, longestWait = 10_000, beat = 30_000;
+// A heartbeat that takes longer makes the connection doubtful. It is less than the time between two checks.
+const promptAnswer = 1500;
+// A doubtful connection is replaced after so many answers by HTTP. A long list on a slow line needs more.
+const firstChances = 3, mostChances = 24;
 
 // The status of a push that the gateway has not answered, because there is no connection.
 export const unanswered = "unanswered";
 
 export class Socket {
   constructor(url) {
-    Object.assign(this, { url, channels: new Map(), replies: new Map(), ref: 0, wait: firstWait });
+    Object.assign(this, { url, channels: new Map(), replies: new Map(), ref: 0, wait: firstWait, chances: firstChances });
+    this.doubtful = false; // The connection may be lost, and no heartbeat has been answered since.
     this.onstate = () => {}; // (open)
+    this.onalive = () => {}; // It is no longer doubtful.
     this.connect();
   }
 
   connect() {
     const ws = this.ws = new WebSocket(this.url);
+    Object.assign(this, { askedAt: null, missed: 0 });
     ws.onopen = () => {
-      this.wait = firstWait;
-      this.answered = true;
+      Object.assign(this, { wait: firstWait, missed: 0 });
       this.onstate(true);
       this.timer = setInterval(() => this.beat(), beat);
       for (const channel of this.channels.values()) channel.rejoin();
+      if (this.doubtful) this.ask();
     };
     ws.onmessage = (e) => this.take(JSON.parse(e.data));
     ws.onclose = () => this.closed();
@@ -28,13 +35,40 @@ export class Socket {
 
   // A connection whose network is lost stays open, and silent, for many minutes.
   beat() {
-    if (!this.answered) {
-      this.ws.onmessage = this.ws.onclose = null;
-      this.ws.close();
-      return this.closed();
+    if (this.askedAt !== null && Date.now() - this.askedAt > beat - promptAnswer) this.giveUp();
+    else this.ask();
+  }
+
+  ask() {
+    if (!this.open) return;
+    if (this.askedAt !== null) {
+      if (Date.now() - this.askedAt > promptAnswer) this.doubt();
+      return;
     }
-    this.answered = false;
-    this.push(null, "phoenix", "heartbeat", {}, () => { this.answered = true; });
+    this.askedAt = Date.now();
+    this.push(null, "phoenix", "heartbeat", {}, (status) => {
+      if (status === unanswered) return;
+      const { doubtful } = this;
+      Object.assign(this, { askedAt: null, missed: 0, doubtful: false });
+      if (doubtful) this.onalive();
+    });
+  }
+
+  doubt() { this.doubtful ||= this.open; }
+
+  // The gateway answers by HTTP, so a connection that stays silent is lost.
+  onReachable() {
+    const silent = this.open ? this.doubtful : this.ws.readyState === WebSocket.CONNECTING;
+    if (!silent || ++this.missed < this.chances) return;
+    this.chances = Math.min(2 * this.chances, mostChances);
+    this.giveUp();
+  }
+
+  giveUp() {
+    this.doubt();
+    this.ws.onopen = this.ws.onmessage = this.ws.onclose = null;
+    this.ws.close();
+    this.closed();
   }
 
   closed() {
@@ -82,27 +116,32 @@ const without = (metas, gone) => {
 export class Channel {
   // `people`: key -> metas; null while they are unknown, and in a topic that is too large to be listed.
   constructor(socket, topic, payload) {
-    Object.assign(this, { socket, topic, payload, people: null, large: false });
+    Object.assign(this, { socket, topic, payload, people: null, large: false, banned: false });
     this.onsync = () => {}; // (joined, left): pairs of key and metas
     this.onstatus = () => {};
   }
 
   join() { if (this.socket.open) this.rejoin(); return this; }
 
+  get current() { return this.socket.channels.get(this.topic) === this; }
+
   rejoin() {
+    this.banned = false;
     this.joinRef = String(this.socket.ref + 1);
     this.socket.push(this.joinRef, this.topic, "phx_join", this.payload, (status, response) => this.onstatus(status, response));
   }
 
   leave(done) {
+    if (!this.current) return done?.("ok");
+    this.socket.channels.delete(this.topic);
     this.socket.push(this.joinRef, this.topic, "phx_leave", {}, done);
-    if (this.socket.channels.get(this.topic) === this) this.socket.channels.delete(this.topic);
   }
 
   update(meta, done) { this.socket.push(this.joinRef, this.topic, "update", meta, done); }
 
   take(event, payload) {
     if (event === "presence_state") {
+      this.socket.chances = firstChances;
       this.people = new Map();
       for (const key in payload) this.people.set(key, payload[key].metas);
       this.large = false;
@@ -115,6 +154,7 @@ export class Channel {
       this.onsync([], []);
     } else if (event === "phx_close" || event === "phx_error") {
       this.people = null;
+      this.banned = payload.reason === "banned";
       this.onstatus(event, payload);
       this.onsync([], []);
       if (event === "phx_error") this.rejoinLater();
@@ -122,9 +162,9 @@ export class Channel {
   }
 
   rejoinLater() {
-    const { joinRef, socket } = this;
+    const { joinRef } = this;
     setTimeout(() => {
-      if (socket.channels.get(this.topic) === this && this.joinRef === joinRef) this.join();
+      if (this.current && this.joinRef === joinRef) this.join();
     }, longestWait * (1 + Math.random()) / 4);
   }
 

@@ -39,6 +39,7 @@ const nodeRows = new Rows($("nodes"), (name) => {
   setClass(row.item, status === "down" ? "bad" : wrong ? "warn" : "good");
   setText(row.state, status === "up" && wrong ? "up, see above" : status);
   setText(row.here, status === "down" || presences === undefined ? "" : presences.toLocaleString());
+  row.here.title = presences === undefined ? "" : count(presences, "presence", "presences");
 });
 
 // Nodes that are refused, or not reached, are no part of the list of the tracker.

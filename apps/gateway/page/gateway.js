@@ -48,6 +48,10 @@ export async function get(path, options = {}) {
   return body;
 }
 
+// A refusal in a room does not say whether the ban is from that room or from all, but one of the totals does.
+export const describeBan = (refusal, topic) => get("api/cluster").then(() => banText(refusal, topic),
+  (general) => general.code === "banned" ? banText(general) : banText(refusal, topic));
+
 // Browsers do not tell a page why its WebSocket was refused. A request that names the page's origin
 // gets the reason.
 export async function whyNoSocket(wasOpen) {

@@ -2,7 +2,7 @@
 // of more than --max-listed, or no WebSocket) it is read by pages. Up to `byName` people are in order
 // of name, more of them in order of key: so the first page, which comes alone, stays as it is when the
 // others come.
-import { banText, get } from "./gateway.js";
+import { describeBan, get, token } from "./gateway.js";
 import { pageSize } from "./start.js";
 import { describe, details, isolated, nameOf } from "./person.js";
 import { element, Rows, setClass, setText } from "./rows.js";
@@ -151,9 +151,13 @@ export class Room {
     try {
       page = await get(`api/topics/${encodeURIComponent(topic)}?limit=${pageSize}&after=${encodeURIComponent(after)}&prefix=${encodeURIComponent(wanted)}`);
     } catch (refusal) {
-      if (refusal.status === 403 && topic === this.topic) this.refuse(refusal.code === "banned" ? banText(refusal, topic) : "Your token does not let you see who is in this room.");
-      return; // of a silent gateway the whole page tells
+      if (refusal.status !== 403) return; // of a silent gateway the whole page tells
+      const text = refusal.code === "banned" ? await describeBan(refusal, topic)
+        : token ? "Your token does not let you see who is in this room." : "You may not see who is in this room.";
+      if (topic === this.topic && !this.live) this.refuse(text);
+      return;
     }
+    if (topic === this.topic && this.channel.banned) this.channel.rejoinLater(); // The ban is over.
     if (topic !== this.topic || after !== this.after || wanted !== $("find").value.trim() || this.live) return;
     this.showPage(page, wanted);
   }

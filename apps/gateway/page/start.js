@@ -21,6 +21,7 @@ export const roomsOf = (prefix, limit, people = 0) =>
 export const mostRooms = 30;
 export const first = roomsOf("", mostRooms, pageSize).then((rooms) => {
   const topic = recall("room") ?? rooms.first?.topic;
-  return { rooms, channel: topic ? listen(topic) : null, page: topic === rooms.first?.topic ? rooms.first : undefined };
+  // The user may have joined meanwhile, and a second channel would replace hers.
+  return { rooms, channel: topic && socket.channels.size === 0 ? listen(topic) : null, page: topic === rooms.first?.topic ? rooms.first : undefined };
 });
 first.catch(() => {});

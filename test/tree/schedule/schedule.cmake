@@ -12,7 +12,7 @@ set_tests_properties(
   # seeded bugs
   canaries canaries_fit exhaustive_canaries mesh_canaries gateway_sim_canaries
   # Chromium
-  gateway_browser gateway_live_room gateway_quickstart
+  gateway_browser gateway_dashboard gateway_live_room gateway_quickstart
   # nginx
   gateway_deploy gateway_proxy gateway_soak
   # Prometheus

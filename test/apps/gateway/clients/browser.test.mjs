@@ -71,7 +71,7 @@ test("two tabs see each other, one closes, and the page follows", async () => {
   await ada.selectOption("#status", "busy")
   await ada.click("#enter")
   await shows(eve, "#people", "busy")
-  await shows(ada, "#summary", "2 people here, in 1 room")
+  await shows(ada, "#summary", "2 people in the cluster. You can see 1 room.")
 
   for (const [page, scheme] of [[ada, "light"], [eve, "dark"]]) {
     await page.evaluate(axe)
