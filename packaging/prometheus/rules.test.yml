@@ -189,6 +189,16 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="RollcallGatewayOverloaded"}', value: 2}
+  - name: a gateway that cannot save its bans, but not one failed write
+    interval: 15s
+    input_series:
+      - {series: 'rollcall_gateway_ban_save_failed{job="rollcall",instance="1"}', values: '0x4 1x16'}
+      - {series: 'rollcall_gateway_ban_save_failed{job="rollcall",instance="2"}', values: '0x7 1 0x12'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[5m]))
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RollcallBansNotSaved",instance="1"}', value: 1}
   - name: a misspelled tracker
     interval: 1m
     input_series:

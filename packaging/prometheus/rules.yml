@@ -237,6 +237,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is overloaded: it is behind, or it sheds events"
           description: "Add gateways, lower --update-rate, or split large rooms."
+      - alert: RollcallBansNotSaved
+        expr: rollcall_gateway_ban_save_failed == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot save its bans"
+          description: "They still apply, but a restart of all gateways would lose the newest. The log names the cause."
       - alert: RollcallBridgeFailing
         # `printed` counts values that were converted to strings, which is normal.
         expr: >-

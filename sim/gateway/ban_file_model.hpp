@@ -17,12 +17,12 @@ struct ban_file_model {
     if (bytes.back() != '\n') bytes += '\n';
     bytes += lines;
   }
-  void compact(std::size_t max_bytes, millis now) {
+  void compact(std::size_t max_bytes, const gateway::forgotten_bans& forgotten) {
     std::istringstream file{bytes};
-    const auto lines = gateway::ban_file::compact(file, max_bytes, now);
-    if (!lines) return;
+    const auto rest = gateway::ban_file::compact(file, max_bytes, forgotten);
+    if (!rest) return;
     bytes.clear();
-    if (!lines->empty()) append(*lines);
+    if (!rest->empty()) append(rest->lines + rest->mistakes);
   }
 };
 

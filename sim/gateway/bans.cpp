@@ -14,6 +14,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
+constexpr instant max_clock_jump = 400 * 24h;
+
 settings cluster_for_bans(std::uint64_t seed) {
   random r{seed, "cluster"};
   auto x = settings::calm(r.pick({1, 2, 2, 3, 3, 4}));
@@ -33,7 +35,10 @@ public:
     stage_.calm = stage_.orderly = false;
     stage_.kernel_buffer = 2000;
     stage_.max_delay_ms = r.pick({1, 5, 30});
-    for (int n = 0; n < stage_.nodes.size(); ++n) stage_.clocks.push_back(stage_.up_to(max_skew_));
+    for (int n = 0; n < stage_.nodes.size(); ++n)
+      stage_.clocks.push_back(2 * max_clock_jump + stage_.up_to(max_skew_)); // always after 1970
+    judge_.on_clocks_set();
+    if (!has_jumps_) capacity_.min_ban_hold = 0ms; // Otherwise no run is long enough to forget.
     options_.leave_grace = r.pick({0ms, 0ms, 20'000ms});
     if (r.chance(.3)) options_.joins = model_of_joins(stage_);
     capacity_.relay_log = r.pick<std::size_t>({200, 1'000'000});
@@ -61,6 +66,7 @@ public:
     // With these, a list takes several messages.
     for (int i = r.pick({0, 0, 30}); i != 0; --i) request({}, "other" + std::to_string(i), 1h);
     for (int bursts = 2 + r.index(4); bursts != 0; --bursts) {
+      if (has_jumps_) let_clocks_jump();
       inject_fault();
       for (int i = r.index(30); i != 0; --i) {
         act();
@@ -121,8 +127,9 @@ private:
   void submit(gateway_host& at, const std::string& topic, const std::string& key, instant ttl) {
     // Of two requests that do not know of each other, only the clocks tell which is the later one.
     if (const auto* last = judge_.latest(topic, key);
-        last != nullptr && stage_.now() <= last->at + instant{max_skew_} + 100ms
-        && !last->is_known_to(at, stage_.now()))
+        last != nullptr && !last->is_known_to(at, stage_.now())
+        && (stage_.now() <= last->at + instant{max_skew_} + 100ms
+            || judge_.wall_time_of(at) <= last->version))
       return;
     stage_.say(world::name_of(at.node()), "bans " + key + " from \"" + topic + "\" for "
                                               + std::to_string(ttl.count()) + " ms");
@@ -236,6 +243,30 @@ private:
     }
   }
 
+  /// One clock jumps, or all do, as after a wrong answer from their time server.
+  void let_clocks_jump() {
+    auto& r = stage_.variant;
+    const auto size = r.pick<instant>({20s, 2h, max_clock_jump});
+    const auto jump = r.chance(.7) ? size : -size;
+    const auto length = r.pick<instant>({300ms, 4s, 30s});
+    const int only = r.chance(.3) ? -1 : r.index(stage_.nodes.size());
+    faults_end_ = std::max(faults_end_, stage_.now() + length + 6s);
+    for (int n = 0; n < stage_.nodes.size(); ++n) {
+      if ((only != -1 && n != only) || !wrong_clocks_.insert(n).second) continue;
+      judge_.on_jump(n, jump > 0ms, stage_.now() + length);
+      move_clock(n, jump);
+      stage_.after(length, [this, n, jump] {
+        move_clock(n, -jump);
+        wrong_clocks_.erase(n);
+      });
+    }
+  }
+
+  void move_clock(int n, instant by) {
+    stage_.say(world::name_of(n), "moves its clock by " + std::to_string(by.count()) + " ms");
+    stage_.clocks[static_cast<std::size_t>(n)] += by;
+  }
+
   void inject_fault() {
     auto& r = stage_.chance;
     if (r.chance(.15)) return restart_all();
@@ -258,13 +289,14 @@ private:
   ban_judge judge_{stage_};
   const int max_skew_ = stage_.chance.pick({0, 50, 3000, 60'000}); ///< in milliseconds
   const bool loses_files_ = stage_.chance.chance(.3);
+  const bool has_jumps_ = stage_.variant.chance(.5);
   gateway::gateway_options options_;
   gateway::load_limits capacity_;
   std::vector<std::shared_ptr<gateway_host>> all_hosts_; ///< also those that have ended
   std::deque<intruder> users_;
   std::map<host_pair, instant> linked_since_;
   std::map<const gateway_host*, instant> started_at_;
-  std::set<int> restarting_;
+  std::set<int> restarting_, wrong_clocks_;
   instant faults_end_{0}, last_cut_{0};
 };
 

@@ -62,6 +62,8 @@ void gateway_host::start(instant without_keys) {
   running_ = true;
   stage_.nodes.listen(node_, this);
   stage_.nodes.start(node_);
+  if (stage_.options.bug == canary::trusted_clock)
+    stage_.files[node_].compact(engine_->capacity.bans, {wall_time()});
   std::istringstream file{stage_.options.bug == canary::unread_file ? ""
                                                                     : stage_.files[node_].bytes};
   if (!file.str().empty() && !engine_->banning.restore(file))
@@ -652,8 +654,8 @@ void gateway_host::append(std::string lines, bool are_first, result done) {
   use_disk([this] { stage_.files[node_].append(unwritten_); }, std::move(done));
 }
 
-void gateway_host::compact(std::size_t max_bytes, millis now, result done) {
-  use_disk([=, this] { stage_.files[node_].compact(max_bytes, now); }, std::move(done));
+void gateway_host::compact(std::size_t max_bytes, gateway::forgotten_bans forgotten, result done) {
+  use_disk([=, this] { stage_.files[node_].compact(max_bytes, forgotten); }, std::move(done));
 }
 
 void partition(stage& s, int a, int b, instant length) {

@@ -159,7 +159,7 @@ private:
 
   // -- disk_port
   void append(std::string lines, bool are_first, result) override;
-  void compact(std::size_t max_bytes, millis now, result) override;
+  void compact(std::size_t max_bytes, gateway::forgotten_bans, result) override;
   /// Runs the operation after a while, unless it fails.
   void use_disk(task operation, result);
 

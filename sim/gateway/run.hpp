@@ -83,6 +83,7 @@ enum class canary : std::uint8_t {
   unread_file,        ///< a gateway starts without the bans in its file
   early_save,         ///< a gateway responds before the disk has the ban
   unsaved_lifts,      ///< the file does not get lifts
+  trusted_clock,      ///< a starting gateway drops the saved bans that look expired
 };
 
 struct canary_name {
@@ -118,6 +119,7 @@ inline constexpr canary_name all_canaries[] = {
     {canary::unread_file, "unread_file"},
     {canary::early_save, "early_save"},
     {canary::unsaved_lifts, "unsaved_lifts"},
+    {canary::trusted_clock, "trusted_clock"},
 };
 
 struct run_options {

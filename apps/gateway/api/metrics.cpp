@@ -59,6 +59,11 @@ std::string counters_text(const core& c) {
                  metric_kind::gauge,
                  {},
                  static_cast<double>(c.bans.count_in_force(c.env.wall_time()))});
+  out.push_back({"rollcall_gateway_ban_save_failed",
+                 "1 while the file of the bans lacks a ban or a lift, because the disk fails or hangs",
+                 metric_kind::gauge,
+                 {},
+                 c.banning.store().has_failed() ? 1.0 : 0.0});
   out.push_back({"rollcall_gateway_max_connections",
                  "Limit of connections",
                  metric_kind::gauge,

@@ -7,18 +7,20 @@
 
 namespace rollcall::gateway {
 
-const ban_record* ban_list::find(std::string_view topic, std::string_view key) const {
+const ban_list::entry* ban_list::find(std::string_view topic, std::string_view key) const {
   const auto found = records_.find({spell_name(key), spell_name(topic)});
-  return found == records_.end() ? nullptr : &found->second.record;
+  return found == records_.end() ? nullptr : &found->second;
 }
 
 bool ban_list::has_record(std::string_view topic, std::string_view key) const {
-  return find(topic, key) != nullptr;
+  const auto* x = find(topic, key);
+  return x != nullptr && !x->is_expired;
 }
 
 std::optional<millis> ban_list::end_of(std::string_view topic, std::string_view key,
                                        millis now) const {
-  const auto until = [](const ban_record* x) { return x == nullptr ? millis{0} : x->until; };
+  note_time(now);
+  const auto until = [](const entry* x) { return x == nullptr ? millis{0} : x->record.until; };
   const auto end = std::max(until(find(topic, key)), until(find({}, key)));
   return now < end ? std::optional{end} : std::nullopt;
 }
@@ -47,7 +49,8 @@ std::size_t ban_list::count_in_force(millis now) const {
 
 ban_record ban_list::successor(std::string_view topic, std::string_view key, millis ttl,
                                millis now) const {
-  const auto* old = find(topic, key);
+  const auto* known = find(topic, key);
+  const auto* old = known == nullptr ? nullptr : &known->record;
   const auto version = old == nullptr ? now : std::max(now, old->version + millis{1});
   const bool lifts = ttl.count() == 0;
   auto kept_until = old == nullptr ? now : old->kept_until;
@@ -59,45 +62,99 @@ ban_record ban_list::successor(std::string_view topic, std::string_view key, mil
 }
 
 ban_list::merge_result ban_list::merge(ban_record x, millis now) {
+  note_time(now);
   auto at = records_.find({x.key, x.topic});
-  if (at != records_.end()) {
-    const auto& old = at->second.record;
+  const bool is_new = at == records_.end(), is_expired = x.kept_until <= now;
+  // `successor` gives such a record to a lift that must take no room.
+  if (is_new && is_expired && x.kept_until == x.version) return merge_result::ignored;
+  if (is_new && !is_expired && bytes_ >= 2 * max_bytes_) return merge_result::no_room;
+  // A lift does not say how long its ban was.
+  const auto lifetime = is_new && x.is_lift() ? max_ttl : x.kept_until - x.version;
+  if (is_new) at = records_.try_emplace({x.key, x.topic}, entry{x}).first;
+  auto& held = at->second;
+  held.hold = std::max({held.hold, min_hold_, std::min(lifetime, max_ttl)});
+  if (!is_new) {
+    const auto& old = held.record;
     const auto kept_until = std::max(x.kept_until, old.kept_until);
     if (std::tie(x.version, x.until) < std::tie(old.version, old.until)) x = old;
     x.kept_until = kept_until;
     if (x == old) return merge_result::ignored;
-    if (old.is_lift()) lift_bytes_ -= old.memory();
-  } else {
-    if (x.kept_until <= now) return merge_result::ignored;
-    if (bytes_ >= 2 * max_bytes_) return merge_result::no_room;
-    at = records_.try_emplace({x.key, x.topic}, entry{x}).first;
-    bytes_ += x.memory();
+    count_out(held);
+    held.record = std::move(x);
   }
-  if (x.is_lift()) lift_bytes_ += x.memory();
-  by_revision_.emplace(revision_ + 1, &at->second.record);
-  by_revision_.erase(at->second.revision);
-  at->second = {std::move(x), ++revision_};
+  revise(held);
+  count_in(held, now);
+  while (memory_with_expired() > 2 * max_bytes_ && !expired_.empty())
+    forget(*by_revision_.at(expired_.begin()->second));
   return merge_result::changed;
 }
 
-void ban_list::sweep(millis now) {
-  std::erase_if(records_, [this, now](const auto& x) {
-    if (now < x.second.record.kept_until) return false;
-    bytes_ -= x.second.record.memory();
-    if (x.second.record.is_lift()) lift_bytes_ -= x.second.record.memory();
-    by_revision_.erase(x.second.revision);
-    return true;
-  });
+void ban_list::count_in(entry& x, millis now) {
+  x.is_expired = x.record.kept_until <= now;
+  (x.is_expired ? expired_bytes_ : bytes_) += x.record.memory();
+  if (x.is_expired)
+    expired_.emplace(x.record.kept_until, x.revision);
+  else if (x.record.is_lift())
+    lift_bytes_ += x.record.memory();
 }
 
-ban_list::changes ban_list::changes_after(std::uint64_t revision, std::size_t max_bytes) const {
+void ban_list::count_out(const entry& x) {
+  (x.is_expired ? expired_bytes_ : bytes_) -= x.record.memory();
+  if (x.is_expired)
+    expired_.erase({x.record.kept_until, x.revision});
+  else if (x.record.is_lift())
+    lift_bytes_ -= x.record.memory();
+}
+
+void ban_list::revise(entry& x) {
+  by_revision_.emplace(revision_ + 1, &x);
+  by_revision_.erase(x.revision);
+  x.revision = ++revision_;
+}
+
+void ban_list::forget(const entry& x) {
+  const name its_name{x.record.key, x.record.topic};
+  forgotten_until_ = std::max(forgotten_until_, x.record.kept_until);
+  count_out(x);
+  by_revision_.erase(x.revision);
+  records_.erase(its_name);
+}
+
+std::vector<ban_list::name> ban_list::sweep(millis now, millis uptime) {
+  std::vector<name> in_force_again;
+  for (auto next = records_.begin(); next != records_.end();) {
+    auto& [its_name, x] = *next++;
+    x.held_until = std::max(x.held_until, uptime + std::exchange(x.hold, millis{0}));
+    if (now < x.record.until && x.record.until <= latest_time_) in_force_again.push_back(its_name);
+    if (x.is_expired != (x.record.kept_until <= now)) {
+      count_out(x);
+      if (x.is_expired) revise(x); // The peers may not have got it.
+      count_in(x, now);
+    }
+    if (x.is_expired && x.held_until <= uptime) forget(x);
+  }
+  latest_time_ = now;
+  return in_force_again;
+}
+
+forgotten_bans ban_list::forgotten() const {
+  forgotten_bans result{forgotten_until_};
+  for (const auto& [its_name, x] : records_)
+    if (x.record.kept_until <= forgotten_until_) result.except.insert(its_name);
+  return result;
+}
+
+ban_list::changes ban_list::changes_after(std::uint64_t revision, std::size_t max_bytes,
+                                          selection wanted) const {
   changes result{{}, revision_, true};
   std::size_t bytes = 0;
   for (auto i = by_revision_.upper_bound(revision); i != by_revision_.end(); ++i) {
-    bytes += i->second->memory();
+    const auto& x = *i->second;
+    if (x.is_expired && wanted == selection::current) continue;
+    bytes += x.record.memory();
     if (bytes > max_bytes && !result.records.empty())
       return {std::move(result.records), i->first - 1, false};
-    result.records.push_back(*i->second);
+    result.records.push_back(x.record);
   }
   return result;
 }

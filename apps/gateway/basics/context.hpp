@@ -81,7 +81,7 @@ struct context {
   const std::string name;
   const instant started;
   counters count;
-  ban_list bans{capacity.bans}; ///< Only `ban_exchange` changes it.
+  ban_list bans{capacity.bans, capacity.min_ban_hold}; ///< Only `ban_exchange` changes it.
   /// These count `real_now`. They are for tokens, and for responses that a client awaits.
   timer_queue real_timers;
   timer_queue timers;     ///< These count `env.now`. Their actions may own real timers.

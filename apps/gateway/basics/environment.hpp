@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/running_clock.hpp"
+#include "gateway/basics/ban_list.hpp"
 #include "gateway/basics/instant.hpp"
 #include "gateway/basics/tracker_answer.hpp"
 #include "rollcall/lease.hpp"
@@ -120,7 +121,7 @@ public:
   /// Creates a missing file only if these are its first lines. They do not continue a torn one.
   virtual void append(std::string lines, bool are_first, result) = 0;
   /// Replaces the file as by `ban_file::compact`, or removes it if nothing is left.
-  virtual void compact(std::size_t max_bytes, millis now, result) = 0;
+  virtual void compact(std::size_t max_bytes, forgotten_bans, result) = 0;
 };
 
 class environment {

@@ -2,6 +2,7 @@
 // small. apps/gateway/bounds.md lists them.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 
 namespace rollcall::gateway {
@@ -49,6 +50,9 @@ struct load_limits {
 
   /// The gateway takes no further bans from the backend; see `ban_list`.
   std::size_t bans = 32 * mib;
+  /// Even a short ban or lift is held for this long. If a clock that was ahead has issued it, the
+  /// peers keep it, and the next request must know its version. NTP needs minutes.
+  std::chrono::milliseconds min_ban_hold = std::chrono::hours{1};
 
   // -- the relay
   std::size_t relay_log = 64 * mib;

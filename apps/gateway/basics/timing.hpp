@@ -91,6 +91,8 @@ inline constexpr millis ban_round{1000};
 inline constexpr millis max_ban_wait{5000};
 /// Expired records are forgotten at this interval, because each sweep looks at all records.
 inline constexpr millis ban_sweep{10'000};
+/// A user who got in while the wall clock was ahead stays for this long after it has gone back.
+inline constexpr millis ban_clock_check{1000};
 /// A ban waits as long for the disk as for the other gateways. A failed write is repeated after it.
 inline constexpr millis disk_timeout = confirmation_timeout;
 

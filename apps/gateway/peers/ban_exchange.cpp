@@ -9,13 +9,30 @@
 
 namespace rollcall::gateway {
 
-bool ban_exchange::restore(std::istream& file) {
-  const auto contents = ban_file::read(file, context_.bans, context_.env.wall_time());
+std::optional<ban_file::contents> ban_exchange::read_file(std::istream& file, std::string_view path,
+                                                          std::string_view only_tracker) {
+  const auto merge = [this, now = context_.env.wall_time()](ban_record x) {
+    context_.bans.merge(std::move(x), now);
+  };
+  auto contents = ban_file::read(file, merge, only_tracker);
+  if (contents && contents->damaged_lines != 0)
+    context_.warn(ban_file::describe_damage(*contents, path));
+  has_announced_ = !context_.bans.empty();
+  return contents;
+}
+
+bool ban_exchange::restore(std::istream& file, std::string_view path) {
+  const auto contents = read_file(file, path, {});
   if (!contents) return false;
   store_.on_restored(*contents);
-  has_announced_ = !context_.bans.empty();
   on_list_changed();
   return true;
+}
+
+bool ban_exchange::adopt(std::istream& file, std::string_view path, std::string_view tracker) {
+  const bool is_read = read_file(file, path, tracker).has_value();
+  on_list_changed();
+  return is_read;
 }
 
 void ban_exchange::submit(const std::string& topic, const std::string& key, millis ttl,
@@ -61,10 +78,13 @@ bool ban_exchange::take(const ban_record& x) {
   if (result != ban_list::merge_result::changed) return result == ban_list::merge_result::ignored;
   on_list_changed();
   schedule_round();
-  if (!context_.is_banned(x.topic, x.key)) return true;
-  for (const auto& topic : names_spelled_as(x.topic))
-    for (const auto& key : names_spelled_as(x.key)) enforce_(topic, key);
+  if (context_.is_banned(x.topic, x.key)) enforce_on_all_spellings(x.topic, x.key);
   return true;
+}
+
+void ban_exchange::enforce_on_all_spellings(const std::string& topic, const std::string& key) {
+  for (const auto& one_topic : names_spelled_as(topic))
+    for (const auto& one_key : names_spelled_as(key)) enforce_(one_topic, one_key);
 }
 
 std::string ban_exchange::lack_of_room(const std::string& topic, const std::string& key) const {
@@ -82,14 +102,32 @@ void ban_exchange::on_list_changed() {
   const bool has_some = !context_.bans.empty();
   if (std::exchange(has_announced_, has_some) != has_some)
     context_.env.peers().announce_bans(has_some);
-  if (!has_some || sweep_.pending()) return;
-  sweep_.set(context_.env.now() + timing::ban_sweep, [this] {
-    {
-      const std::lock_guard lock{list_mutex_};
-      context_.bans.sweep(context_.env.wall_time());
-    }
-    on_list_changed();
-  });
+  if (has_some && !clock_check_.pending())
+    clock_check_.set(context_.env.now() + timing::ban_clock_check, [this] { check_clock(); });
+}
+
+void ban_exchange::check_clock() {
+  const auto now = context_.env.now();
+  clock_check_.set(now + timing::ban_clock_check, [this] { check_clock(); });
+  if (now < next_sweep_ && !context_.bans.has_clock_gone_back(context_.env.wall_time())) return;
+  next_sweep_ = now + timing::ban_sweep;
+  sweep();
+  if (context_.bans.empty()) clock_check_.cancel();
+}
+
+void ban_exchange::sweep() {
+  const auto revision = context_.bans.revision();
+  const auto uptime = std::chrono::floor<millis>(context_.env.now() - context_.started);
+  std::unique_lock lock{list_mutex_};
+  const auto in_force_again = context_.bans.sweep(context_.env.wall_time(), uptime);
+  lock.unlock();
+  on_list_changed();
+  if (context_.bans.revision() != revision) schedule_round();
+  if (in_force_again.empty()) return;
+  context_.warn(fmt::format("the clock has gone back, so bans that looked expired apply again "
+                            "({} of them): synchronize the clock of this host (NTP)",
+                            in_force_again.size()));
+  for (const auto& [key, topic] : in_force_again) enforce_on_all_spellings(topic, key);
 }
 
 void ban_exchange::schedule_round() {

@@ -18,6 +18,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 
 namespace rollcall::gateway {
 
@@ -33,7 +34,10 @@ public:
 
   /// Takes the bans from their file, before the gateway starts. Returns false if `ban_file::read`
   /// fails. It does not use the peers, so the caller must announce that the list is not empty.
-  [[nodiscard]] bool restore(std::istream& file);
+  [[nodiscard]] bool restore(std::istream& file, std::string_view path = "the file of the bans");
+  /// The same for the file of another address, whose bans it copies into the gateway's own file.
+  /// Requires that `restore` is not called later.
+  [[nodiscard]] bool adopt(std::istream& file, std::string_view path, std::string_view tracker);
   /// Bans a key on all gateways, or with a `ttl` of 0 lifts its ban. `done`, if given, gets the
   /// nodes that have not confirmed it, and whether this gateway has failed to save it. Both are
   /// logged in any case.
@@ -64,6 +68,11 @@ private:
     instant resend_at{};
   };
 
+  std::optional<ban_file::contents> read_file(std::istream&, std::string_view path,
+                                              std::string_view only_tracker);
+  void enforce_on_all_spellings(const std::string& topic, const std::string& key);
+  void check_clock();
+  void sweep();
   bool owes_bans(const peer_gateway&) const;
   void send_changes(const std::string& gateway, peer&);
   void on_changes(const std::string& from, const msg::ban_changes&);
@@ -78,10 +87,10 @@ private:
   std::set<std::string> complete_;    ///< the gateways whose lists have arrived during the start
   std::map<std::string, std::uint64_t> received_; ///< the revisions that the start has got so far
   std::optional<instant> waits_since_;
-  instant last_progress_{};
+  instant last_progress_{}, next_sweep_{};
   bool has_announced_ = false, has_given_up_ = false;
   mutable std::mutex list_mutex_; ///< Only changes of the list and other threads take it.
-  timer round_{context_.timers}, sweep_{context_.timers};
+  timer round_{context_.timers}, clock_check_{context_.timers};
 };
 
 } // namespace rollcall::gateway

@@ -15,11 +15,7 @@ constexpr const char* disk_hangs = "the disk has not responded within 5 s";
 void ban_store::on_restored(const ban_file::contents& x) {
   saved_ = context_.bans.revision();
   file_memory_ = x.memory;
-  has_damage_ = x.damaged_lines != 0;
-  if (has_damage_)
-    context_.warn("the file of the bans has " + std::to_string(x.damaged_lines)
-                  + " damaged lines, as after a crash during a write: repeat any ban or lift that "
-                    "got no response");
+  is_edited_ = x.is_edited;
 }
 
 void ban_store::await(receiver done) {
@@ -42,22 +38,25 @@ void ban_store::abandon() {
 
 bool ban_store::is_bloated() const noexcept {
   constexpr std::size_t slack = 16 * load_limits::kib; // A short list is not rewritten at each ban.
-  const auto needed = context_.bans.memory();
-  return has_damage_ || file_memory_ > (needed == 0 ? 0 : 2 * needed + slack);
+  const auto needed = context_.bans.memory_with_expired();
+  return file_memory_ > (needed == 0 ? 0 : 2 * needed + slack);
 }
 
 void ban_store::write() {
   if (is_busy_) return;
-  if (is_bloated())
+  const bool has_changes = saved_ < context_.bans.revision();
+  // After a rollback, release 1.0.0 must be able to read what is appended.
+  if (is_bloated() || (has_changes && is_edited_))
     compact();
-  else if (saved_ < context_.bans.revision())
+  else if (has_changes)
     append();
 }
 
 void ban_store::append() {
   // A disk that has failed is tried with one record, so that each ban costs little.
   const std::size_t max_bytes = error_.empty() ? 512 * load_limits::kib : 0;
-  const auto changes = context_.bans.changes_after(saved_, max_bytes);
+  const auto changes =
+      context_.bans.changes_after(saved_, max_bytes, ban_list::selection::with_expired);
   std::size_t memory = 0;
   for (const auto& x : changes.records) memory += x.memory();
   const auto conclude = [this, memory, revision = changes.revision](bool has_succeeded) {
@@ -70,7 +69,7 @@ void ban_store::append() {
     }
     notify(has_succeeded ? context_.env.now() : instant::max());
   };
-  if (changes.records.empty()) return conclude(true); // They have expired.
+  if (changes.records.empty()) return conclude(true); // They have been forgotten.
   context_.env.disk().append(ban_file::lines_of(changes.records), saved_ == 0,
                              begin_operation(conclude));
   is_busy_ = true;
@@ -78,12 +77,13 @@ void ban_store::append() {
 
 void ban_store::compact() {
   // After a failure, it is tried again when the file has grown as much again.
-  const auto conclude = [this, memory = context_.bans.memory()](bool /*has_succeeded*/) {
+  const auto conclude = [this,
+                         memory = context_.bans.memory_with_expired()](bool /*has_succeeded*/) {
     file_memory_ = memory;
-    has_damage_ = false;
+    is_edited_ = false;
     write();
   };
-  context_.env.disk().compact(context_.capacity.bans, context_.env.wall_time(),
+  context_.env.disk().compact(context_.capacity.bans, context_.bans.forgotten(),
                               begin_operation(conclude));
   is_busy_ = true;
 }

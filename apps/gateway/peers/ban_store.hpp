@@ -31,6 +31,8 @@ public:
   void await(receiver);
   /// Returns true while some change is on its way to a disk that works.
   bool is_saving() const noexcept { return error_.empty() && saved_ < context_.bans.revision(); }
+  /// Returns true while the file lacks some change, because the disk fails or hangs.
+  bool has_failed() const noexcept { return !error_.empty() && saved_ < context_.bans.revision(); }
   /// Repeats a failed write now, and counts the disk as working until that write fails too.
   void retry();
   /// Stops waiting for the disk, because the gateway exits now.
@@ -56,7 +58,8 @@ private:
   context& context_;
   std::uint64_t saved_ = 0;     ///< The file has the list up to this revision.
   std::size_t file_memory_ = 0; ///< see `ban_file::contents`
-  bool has_damage_ = false, is_busy_ = false;
+  bool is_edited_ = false;      ///< see `ban_file::contents`
+  bool is_busy_ = false;
   std::string error_; ///< It is empty if the last operation has succeeded.
   std::deque<waiter> waiters_;
   timer deadline_{context_.timers};   ///< for the first waiter

@@ -16,6 +16,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <system_error>
+#include <unistd.h>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -28,12 +29,23 @@ void require_of_disk(bool has_succeeded, const fs::path& path) {
   if (!has_succeeded) throw std::system_error{errno, std::generic_category(), path.string()};
 }
 
+descriptor open_directory(const fs::path& path) {
+  return descriptor{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+}
+
+/// A crash can undo a new directory, with all its files, until its parent has been flushed.
+void create_private_directories(const fs::path& path) {
+  if (!path.has_relative_path() || ::access(path.c_str(), F_OK) == 0 || errno != ENOENT) return;
+  create_private_directories(path.parent_path());
+  require_of_disk(::mkdir(path.c_str(), S_IRWXU) == 0 || errno == EEXIST, path);
+  if (const auto parent = open_directory(path.parent_path()))
+    static_cast<void>(::fsync(parent.get())); // Some file systems cannot do that.
+}
+
 /// Creates the directory if necessary. The lock lasts as long as the result.
 descriptor lock_directory(const fs::path& path) {
-  std::error_code error;
-  if (fs::create_directories(path, error)) fs::permissions(path, fs::perms::owner_all, error);
-  if (error) throw std::system_error{error, path.string()};
-  descriptor directory{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  create_private_directories(path);
+  auto directory = open_directory(path);
   require_of_disk(static_cast<bool>(directory), path);
   static_cast<void>(::flock(directory.get(), LOCK_EX)); // A volume without locks is no obstacle.
   return directory;
@@ -74,36 +86,54 @@ void append_to_ban_file(const fs::path& path, const std::string& lines, bool are
   write_durably(file, last == '\n' ? lines : "\n" + lines, path);
 }
 
-void compact_ban_file(const fs::path& path, std::size_t max_bytes, millis now) {
+void compact_ban_file(const fs::path& path, const std::string& tracker, std::size_t max_bytes,
+                      const forgotten_bans& forgotten) {
   const auto directory = lock_directory(path.parent_path());
   std::ifstream file{path};
   if (!file) return require_of_disk(errno == ENOENT, path);
-  const auto lines = ban_file::compact(file, max_bytes, now);
-  if (!lines) throw std::runtime_error{path.string() + " cannot be read as a file of bans"};
-  if (lines->empty()) return require_of_disk(::unlink(path.c_str()) == 0, path);
-  replace_ban_file(directory, path, *lines);
+  const auto rest = ban_file::compact(file, max_bytes, forgotten);
+  if (!rest) throw std::runtime_error{path.string() + " cannot be read as a file of bans"};
+  if (rest->empty()) return require_of_disk(::unlink(path.c_str()) == 0, path);
+  replace_ban_file(directory, path, ban_file::with_tracker(rest->lines, tracker) + rest->mistakes);
+}
+
+/// Otherwise each former address would leave a file, whose records each start would load again.
+/// A gateway that still uses the file writes it anew.
+void remove_if_obsolete(const fs::path& path, const forgotten_bans& forgotten) {
+  const auto directory = lock_directory(path.parent_path());
+  std::ifstream file{path};
+  if (!file) return;
+  bool is_needed = false;
+  const auto found = ban_file::read(
+      file, [&](const ban_record& x) { is_needed = is_needed || !forgotten.contains(x); });
+  if (found && !is_needed && found->mistakes.empty()) ::unlink(path.c_str());
 }
 
 } // namespace
 
-fs::path find_state_directory(const std::string& option) {
+state_directory find_state_directory(const std::string& option) {
   const auto variable = [](const char* name) -> std::string {
     const char* value = std::getenv(name); // NOLINT(concurrency-mt-unsafe): nothing here sets one
     return value == nullptr ? "" : value;
   };
   const auto of_systemd = variable("STATE_DIRECTORY"); // It may be a list.
   fs::path path = option.empty() ? of_systemd.substr(0, of_systemd.find(':')) : option;
+  const bool is_given = !path.empty();
   if (const fs::path xdg = variable("XDG_STATE_HOME"); path.empty() && xdg.is_absolute())
     path = xdg / "rollcall";
   if (const fs::path home = variable("HOME"); path.empty() && !home.empty())
     path = home / ".local/state/rollcall";
   std::error_code ignored;
-  return path.empty() ? path : fs::absolute(path, ignored); // The program may change its directory.
+  if (!path.empty()) path = fs::absolute(path, ignored); // The program may change its directory.
+  return {std::move(path), is_given};
 }
 
-ban_disk::ban_disk(const fs::path& directory, const std::string& name,
+ban_disk::ban_disk(state_directory directory, ban_file::owner owner,
                    std::function<void(environment::task)> post)
-    : path_(directory.empty() ? directory : directory / name), post_(std::move(post)) {}
+    : owner_(std::move(owner)),
+      path_(directory.path.empty() ? fs::path{} : directory.path / ban_file::name_of(owner_)),
+      is_directory_given_(directory.is_given),
+      post_(std::move(post)) {}
 
 ban_disk::~ban_disk() {
   if (!thread_.joinable()) return;
@@ -112,13 +142,19 @@ ban_disk::~ban_disk() {
 }
 
 void ban_disk::append(std::string lines, bool are_first, result done) {
-  run([path = path_, lines = std::move(lines),
+  run([path = path_, lines = ban_file::with_tracker(lines, owner_.tracker),
        are_first] { append_to_ban_file(path, lines, are_first); },
       std::move(done));
 }
 
-void ban_disk::compact(std::size_t max_bytes, millis now, result done) {
-  run([path = path_, max_bytes, now] { compact_ban_file(path, max_bytes, now); }, std::move(done));
+void ban_disk::compact(std::size_t max_bytes, forgotten_bans forgotten, result done) {
+  auto operation = [path = path_, tracker = owner_.tracker, adopted = adopted_, max_bytes,
+                    forgotten = std::move(forgotten)] {
+    // These go first, so that a crash leaves no ban without the lift that has replaced it.
+    for (const auto& other : adopted) remove_if_obsolete(other, forgotten);
+    compact_ban_file(path, tracker, max_bytes, forgotten);
+  };
+  run(std::move(operation), std::move(done));
 }
 
 void ban_disk::run(std::function<void()> operation, result done) {

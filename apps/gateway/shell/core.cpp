@@ -5,6 +5,7 @@
 #include "gateway/auth/tokens.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
+#include "gateway/shell/ban_restore.hpp"
 #include "gateway/shell/cluster_report.hpp"
 #include "gateway/shell/hub.hpp"
 #include "gateway/shell/key_fetcher.hpp"
@@ -14,7 +15,6 @@
 
 #include <chrono>
 #include <fmt/format.h>
-#include <fstream>
 #include <random>
 #include <utility>
 
@@ -30,12 +30,10 @@ std::string random_digits(std::size_t digits) {
   return out;
 }
 
-std::string name_of_ban_file(const core& c) {
+ban_file::owner owner_of_ban_file(const core& c) {
   const auto name =
       c.cluster ? actors::access::state_of(c.cluster)->cluster_name : cluster_options{}.cluster_name;
-  // Port 0 does not tell the gateways of two trackers apart, and those have different bans.
-  const auto& address = c.options.http;
-  return ban_file::name_of(name, address.ends_with(":0") ? address + " " + c.tracker.name() : address);
+  return {name, c.tracker.name(), c.options.http};
 }
 
 } // namespace
@@ -48,7 +46,7 @@ core::core(gateway_options o, rollcall::tracker t, cluster_node c)
       proxies(options.trusted_proxies),
       changes(options.client.join_rate),
       callers(options, [this](const task& x) { return call_handler("authorize", x); }),
-      disk_(find_state_directory(options.state_directory), name_of_ban_file(*this), remote_post()) {
+      disk_(find_state_directory(options.state_directory), owner_of_ban_file(*this), remote_post()) {
   callers.warn = [this](const std::string& text) { warn_once(text); };
   const auto& node = rollcall::actors::access::state_of(cluster);
   leases->set_grace_after_freeze(
@@ -64,27 +62,7 @@ core::~core() {
   leases.reset();
 }
 
-problem core::restore_bans() {
-  const auto path = disk_.path().string();
-  const auto unreadable = [&](const std::string& why) -> problem {
-    return {errc::bad_option, "the bans in " + path + " cannot be read (" + why
-                                  + "): correct that, or remove the file to start without them"};
-  };
-  std::error_code error;
-  if (!std::filesystem::exists(std::filesystem::status(path, error))) {
-    if (error == std::errc::no_such_file_or_directory) return {};
-    if (!options.state_directory.empty()) return unreadable(error.message());
-    // The default directory may be another user's, and most gateways never ban anybody.
-    warn("no bans can be restored from " + path + ": " + error.message()
-         + ": give --state-directory a directory that the gateway can write to");
-    return {};
-  }
-  std::ifstream file{path};
-  const auto why = file ? "it is damaged, or of a later release"
-                        : std::generic_category().message(errno);
-  if (file && banning.restore(file)) return {};
-  return unreadable(why);
-}
+problem core::restore_bans() { return restore_saved_bans(*this, disk_); }
 
 std::chrono::milliseconds core::wall_time() const {
   return std::chrono::duration_cast<std::chrono::milliseconds>(

@@ -172,8 +172,8 @@ private:
     appended_bytes += lines.size();
     use_disk([this, lines] { file.append(lines); }, done);
   }
-  void compact(std::size_t max_bytes, millis at, result done) override {
-    use_disk([=, this] { file.compact(max_bytes, at); }, done);
+  void compact(std::size_t max_bytes, forgotten_bans forgotten, result done) override {
+    use_disk([=, this] { file.compact(max_bytes, forgotten); }, done);
   }
 
   const std::string& node_name() const override { return node_; }

@@ -31,8 +31,44 @@ TEST_CASE("ban list: a ban holds in its topic, or in all, until it expires") {
   CHECK(x.end_of("hall", "bob", 1h));
   set_ban(x, "hall", "bob", 5s, 1h);
   CHECK(x.end_of("hall", "bob", 1h) == 1h + 10s);
-  x.sweep(1h + 10s);
+  x.sweep(1h, 0s);
+  x.sweep(1h + 10s, 10s);
   CHECK(x.empty());
+}
+
+TEST_CASE("ban list: a record that looks expired is held for as long as it could last") {
+  ban_list x{roomy, 10min};
+  set_ban(x, {}, "ada", 1h, 1h);
+  set_ban(x, {}, "bob", 1min, 1h);
+  CHECK(x.sweep(100h, 0s).empty());
+  CHECK((x.memory() == 0 && x.changes_after(0, roomy).records.empty()));
+  x.sweep(100h, 10min - 1ms);
+  CHECK(x.forgotten().until == 0s);
+  x.sweep(100h, 59min);
+  CHECK(x.forgotten().until == 1h + 1min);
+  SECTION("the clock goes back") {
+    const auto known = x.revision();
+    CHECK(x.has_clock_gone_back(1h + 59min));
+    CHECK(x.end_of({}, "ada", 1h + 59min));
+    CHECK(x.sweep(1h + 59min, 59min) == std::vector<ban_list::name>{{"ada", ""}});
+    CHECK_FALSE(x.has_clock_gone_back(1h + 59min));
+    CHECK(x.changes_after(known, roomy).records.size() == 1);
+  }
+  SECTION("it does not") {
+    x.sweep(100h, 1h);
+    CHECK((x.empty() && x.memory_with_expired() == 0));
+  }
+}
+
+TEST_CASE("ban list: expired records give their room to new ones, the oldest first") {
+  const auto size = ban_record{"00", ""}.memory();
+  ban_list x{2 * size};
+  for (int i = 0; i < 4; ++i) set_ban(x, {}, "a" + std::to_string(i), 1min * (4 - i), 1h);
+  x.sweep(2h, 0s);
+  CHECK_FALSE(x.is_full());
+  for (const auto* key : {"b0", "b1"}) CHECK(set_ban(x, {}, key, 1h, 2h) == result::changed);
+  CHECK(x.memory_with_expired() == 4 * size);
+  CHECK((x.end_of({}, "a1", 1h) && !x.end_of({}, "a2", 1h)));
 }
 
 TEST_CASE("ban list: the order of merges does not matter") {
@@ -61,7 +97,7 @@ TEST_CASE("ban list: a lift beats a ban from a clock that is ahead, and one that
   set_ban(behind, "room", "ada", 0s, 1h);
   set_ban(cut_off, "room", "ada", 0s, 3h);
   for (auto* x : {&behind, &cut_off}) {
-    x->sweep(25h);
+    x->sweep(25h, 0s);
     x->merge(ban, 25h);
     CHECK_FALSE(x->end_of("room", "ada", 25h));
   }
@@ -75,13 +111,13 @@ TEST_CASE("ban list: a lift takes room only until its ban would have ended") {
   for (const auto* key : {"bob", "eve"}) set_ban(peer, {}, key, 1h, 1h); // It is half full.
   peer.merge(x.changes_after(0, roomy).records.at(0), 1h + 1s);
   for (auto* one : {&x, &peer}) {
-    one->sweep(1h + 59s);
+    one->sweep(1h + 59s, 0s);
     CHECK(one->merge(ban, 1h + 59s) == result::ignored);
     CHECK(one->memory_of_lifts() == ban.memory());
-    one->sweep(1h + 1min);
+    one->sweep(1h + 1min, 1min);
     CHECK(one->memory_of_lifts() == 0);
   }
-  CHECK(x.empty());
+  CHECK(x.memory() == 0);
 }
 
 TEST_CASE("ban list: it merges twice its limit, and needless lifts leave room for bans") {
@@ -98,7 +134,7 @@ TEST_CASE("ban list: it merges twice its limit, and needless lifts leave room fo
   CHECK(x.is_full());
   CHECK(set_ban(x, {}, "99", 1min, 1h) == result::no_room);
   CHECK(set_ban(x, {}, "20", 0s, 1h) == result::changed);
-  x.sweep(2h);
+  x.sweep(2h, 0s);
   CHECK_FALSE(x.is_full());
 }
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict"
 import { once } from "node:events"
 import { connect as dial, createServer } from "node:net"
-import { LongPoll, Program, connect, freePort, join, keys, member, metas, metric, named, push, until } from "./harness.mjs"
+import { LongPoll, Program, connect, freePort, join, keys, member, metas, metric, named, newStateDirectory, push, until } from "./harness.mjs"
 import { linkedPair } from "./network.mjs"
 import test from "./runner.mjs"
 
@@ -40,6 +40,20 @@ for (const [direction, executables] of Object.entries(directions)) {
     await ada.hear("phx_close")
     await listed("bob")
     assert.deepEqual(named(bob, "phx_close"), [])
+  })
+
+  test(`${direction}: the file of the bans opens whole`, { skip: !older }, async () => {
+    const args = ["--name", "a", "--http", `127.0.0.1:${await freePort()}`, "--state-directory", newStateDirectory()]
+    const listOf = async at => (await (await send(at, "GET", "/api/bans")).json()).bans
+    const writer = await Program.start(args, { executable: executables[0] })
+    for (const n of upTo(200)) await writer.ask("ban", { key: "zoë", ttl: `${n + 60}min` }) // The file is rewritten.
+    for (const key of ["ada", "bob"]) await writer.ask("ban", { key, topic: "room", ttl: "1h" })
+    await writer.ask("unban", { key: "ada", topic: "room" })
+    const written = await listOf(writer)
+    await writer.stop()
+    const reader = await Program.start(args, { executable: executables[1] })
+    assert.deepEqual([written.length, await listOf(reader)], [2, written])
+    assert.doesNotMatch(reader.log, /damaged/)
   })
 
   mixed("a ban is confirmed, and closes the client on the other gateway", async (t, from, to) => {

@@ -3,9 +3,9 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
-import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
+import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
-import { Program, freePort, member, newStateDirectory, token, until } from "./harness.mjs"
+import { Program, freePort, member, metric, newStateDirectory, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
@@ -43,7 +43,7 @@ test("bans and lifts survive kill -9, and a torn record loses only itself", asyn
   appendFileSync(start.file(), '{"key":"torn')
   a = await start()
   assert.deepEqual(await listOf(a), before)
-  await until(() => /1 damaged line/.test(a.log), "the warning")
+  await until(() => /1 damaged line.*line 5 is incomplete/.test(a.log), "the warning")
   appendFileSync(start.file(), '{"key":"torn')
   await ban(a, "eve")
   await a.kill()
@@ -117,8 +117,10 @@ test("a ban that cannot be saved holds, and is saved once the directory works", 
   assert.equal((await a.ask("ban", { key: "bob", ttl: "1h" })).unsaved, true)
   assert.equal(await banned(a), "ada,bob")
   await until(() => a.log.includes(start.directory + ": Not a directory"), "the cause")
+  assert.equal(await metric(a, "rollcall_gateway_ban_save_failed"), 1)
   rmSync(start.directory)
   assert.deepEqual(await ban(a, "eve"), {})
+  assert.equal(await metric(a, "rollcall_gateway_ban_save_failed"), 0)
   await a.kill()
   assert.equal(await banned(await start()), "ada,bob,eve")
 })
@@ -169,9 +171,79 @@ test("the directory comes from the environment, with a file for each cluster and
     all[variable] = ""
   }
   assert.deepEqual(await banWith(all), { unsaved: true })
-  for (const args of [[], ["--cluster-name", "../other"], ["--tracker", "other"]])
-    await banWith({ STATE_DIRECTORY: root + "/unit" }, "--http", "127.0.0.1:0", ...args)
-  assert.equal(readdirSync(root + "/unit").length, 4)
+  const others = [["--cluster-name", "../other"], ["--cluster-name", "rollcall-eu"], ["--tracker", "other"],
+    ["--tracker", "third", "--http", "127.0.0.1:0"]]
+  for (const args of others) await banWith({ STATE_DIRECTORY: root + "/unit" }, ...args)
+  assert.equal(readdirSync(root + "/unit").length, 5)
+  for (const made of ["", "/home", "/home/.local", "/home/.local/state"]) assert.equal(statSync(root + made).mode & 0o777, 0o700)
+})
+
+test("in a directory that was given, bans and lifts follow a gateway to another address", async t => {
+  const directory = newStateDirectory(), port = await freePort()
+  const addresses = [`127.0.0.1:${port}`, `localhost:${port}`, "127.0.0.1:0"]
+  const at = async (address, use) => {
+    const byOption = address === addresses[1] ? ["--state-directory", directory] : []
+    const a = await Program.start(["--name", "a", "--http", address, ...byOption], { variables: byOption.length ? {} : { STATE_DIRECTORY: directory } })
+    t.after(() => a.kill())
+    return use(a).finally(() => a.kill("SIGTERM"))
+  }
+  await at(addresses[0], async a => { for (const key of ["ada", "bob"]) await ban(a, key) })
+  const [first] = readdirSync(directory)
+  await at(addresses[1], async a => {
+    assert.equal(await banned(a), "ada,bob")
+    await send(a, "DELETE", "ada")
+  })
+  for (const address of addresses) assert.equal(await at(address, banned), "bob")
+  writeFileSync(`${directory}/${first}`, '{"rollcall_bans":2}\n')
+  await at(addresses[2], async a => {
+    assert.equal(await banned(a), "bob")
+    await until(() => a.log.includes(first + " cannot be read"), "the warning")
+  })
+})
+
+test("in the default directory, a gateway without a file only warns of another one", async t => {
+  const variables = { STATE_DIRECTORY: "", XDG_STATE_HOME: newStateDirectory() }
+  const ports = [await freePort(), await freePort()], seen = []
+  for (const port of [ports[0], ports[1], ports[1]]) {
+    const a = await Program.start(["--name", "a", "--http", `127.0.0.1:${port}`], { variables })
+    t.after(() => a.kill())
+    const keys = await banned(a)
+    await ban(a, "of" + ports.indexOf(port))
+    await a.stop()
+    await a.closed
+    seen.push([keys, /saved at another address.*--state-directory/.test(a.log)])
+  }
+  assert.deepEqual(seen, [["", false], ["", true], ["of1", false]])
+})
+
+const faketime = readdirSync("/usr/lib").map(x => `/usr/lib/${x}/faketime/libfaketimeMT.so.1`).find(existsSync)
+
+test("a gateway that starts with a clock that is ahead enforces its bans after the correction", { skip: !faketime }, async t => {
+  const directory = newStateDirectory(), clock = directory + ".clock"
+  const setClock = offset => {
+    writeFileSync(clock + ".new", offset)
+    renameSync(clock + ".new", clock)
+  }
+  const start = async variables => {
+    const a = await Program.start(["--name", "a", "--http", "127.0.0.1:0", "--state-directory", directory], { variables })
+    t.after(() => a.kill())
+    return a
+  }
+  let a = await start()
+  await ban(a, "ada")
+  await a.stop()
+  setClock("+2h")
+  a = await start({
+    LD_PRELOAD: faketime, FAKETIME_TIMESTAMP_FILE: clock, FAKETIME_CACHE_DURATION: "1", FAKETIME_DONT_FAKE_MONOTONIC: "1",
+    FAKETIME_FORCE_MONOTONIC_FIX: "0", NO_FAKE_STAT: "1", ASAN_OPTIONS: "verify_asan_link_order=0",
+  })
+  assert.equal(await banned(a), "")
+  const ada = await member(a, "room", "ada")
+  t.after(() => ada.terminate())
+  setClock("+0")
+  assert.equal((await ada.hear("phx_close"))[4].reason, "banned")
+  await a.kill()
+  assert.equal(await banned(await start()), "ada")
 })
 
 test("gateways that share a file keep each other's bans when they rewrite it", async t => {
@@ -193,6 +265,18 @@ test("the sample of version 1 opens, and a file of another version is left alone
   writeFileSync(start.file(), '{"rollcall_bans":2}\n')
   await assert.rejects(start(), /cannot be read \(it is damaged, or of a later release\)/)
   assert.equal(readFileSync(start.file(), "utf8"), '{"rollcall_bans":2}\n')
+})
+
+test("the file that release 1.0.0 has written opens whole, also at another address", async t => {
+  const sample = process.env.ROLLCALL_DOCS + "/../test/data/bans-1.0.0"
+  const { bans } = JSON.parse(readFileSync(sample + "/listed.json", "utf8")) // the response of that release
+  for (const address of ["127.0.0.1:0", `127.0.0.1:${await freePort()}`]) {
+    const start = await restartable(t, ["--http", address])
+    cpSync(sample, start.directory, { recursive: true })
+    const a = await start()
+    assert.deepEqual(await listOf(a), bans)
+    assert.doesNotMatch(a.log, /damaged/)
+  }
 })
 
 test("10,000 bans are saved", async t => {

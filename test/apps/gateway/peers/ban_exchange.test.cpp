@@ -32,8 +32,49 @@ TEST_CASE("bans: gateways send nothing without bans, and nothing once they agree
     CHECK(b.announces_bans == has_bans);
   }
   b.wall_clock += 1h;
-  b.advance(timing::ban_sweep);
+  b.advance(1h);
   CHECK_FALSE(b.announces_bans);
+}
+
+TEST_CASE("bans: a user who got in while the clock was ahead is expelled when it goes back") {
+  host a{'a'}, b{'b'};
+  a.meet(b);
+  b.meet(a);
+  const auto [arrives_late, wrong_for] = GENERATE(table<bool, millis>({
+      {false, 0ms}, // No sweep sees the wrong time.
+      {false, 50min},
+      {true, 50min},
+  }));
+  if (arrives_late) b.wall_clock = 2h;
+  a.logic->banning.submit({}, "ada", 1h);
+  for (int second = 0; second < 3; ++second) {
+    for (auto* x : {&a, &b}) x->advance(1s);
+    exchange_bans(a, b);
+  }
+  b.wall_clock = 2h;
+  browser ada{b, {}, grant_of_banned_test("ada")};
+  ada.join("room");
+  b.advance(wrong_for);
+  REQUIRE_FALSE(ada.closed);
+  b.wall_clock = wrong_for;
+  CHECK(b.logic->is_banned({}, "ada"));
+  b.advance(timing::ban_clock_check);
+  CHECK(ada.closed);
+  CHECK(b.warnings.back().contains("the clock has gone back"));
+}
+
+TEST_CASE("bans: those that looked expired reach a new gateway when the clock goes back") {
+  host a{'a'}, b{'b'};
+  a.logic->banning.submit({}, "ada", 1h);
+  for (const millis time : {2h, 0h}) {
+    a.wall_clock = time;
+    a.advance(timing::ban_sweep);
+    if (time != 0h) a.meet(b);
+    if (time != 0h) b.meet(a);
+    a.advance(timing::ban_round);
+    exchange_bans(a, b);
+    CHECK(b.logic->is_banned({}, "ada") == (time == 0h));
+  }
 }
 
 TEST_CASE("bans: a starting gateway waits for a peer that announces some, but not forever") {

@@ -72,12 +72,14 @@ TEST_CASE_METHOD(gateway_with_file, "ban store: a failed write is logged once, a
   CHECK(a.appended_bytes == 3 * ban_file::lines_of({{"ada", "", 0s, 1h, 1h}}).size());
   REQUIRE(a.warnings.size() == 1);
   CHECK(a.warnings[0].contains(a.disk_error));
+  CHECK(a.logic->banning.store().has_failed());
   a.disk_error.clear();
   SECTION("by itself") { a.advance(5s); }
   SECTION("at the next ban") {
     ban("ada");
     CHECK(responses.ends_with(" saved "));
   }
+  CHECK_FALSE(a.logic->banning.store().has_failed());
   CHECK(restored() == "ada bob eve ");
 }
 
@@ -89,8 +91,8 @@ TEST_CASE_METHOD(gateway_with_file, "ban store: a torn last record loses only it
   for (auto size = intact.size() + 1; size + 1 < whole.size(); ++size) {
     gateway_with_file next;
     restore(next.a, whole.substr(0, size));
-    CHECK(next.a.warnings.size() == 1);
-    CHECK(next.a.file.bytes == intact);
+    CHECK(next.a.warnings.at(0).contains("line 3 is incomplete, as after a crash"));
+    CHECK(next.a.disk_operations == 0);
     next.ban("eve");
     CHECK(next.restored() == "ada eve ");
   }
@@ -102,11 +104,81 @@ TEST_CASE_METHOD(gateway_with_file, "ban store: the file shrinks with the list, 
   CHECK(lines() < 100);
   CHECK(a.disk_operations < 1050);
   for (int i = 0; i < 1000; ++i) ban("user" + std::to_string(i));
+  a.advance(timing::ban_sweep);
   for (const auto left : {2, 0}) {
     a.wall_clock += 61min;
-    a.advance(timing::ban_sweep);
+    a.advance(61min);
     CHECK(lines() == left);
   }
+}
+
+TEST_CASE_METHOD(gateway_with_file, "ban store: a rewrite keeps the bans that only look expired") {
+  ban("ada", 24h);
+  for (int i = 0; i < 200; ++i) ban("user" + std::to_string(i), 1min);
+  gateway_with_file ahead;
+  ahead.a.wall_clock = 1000h;
+  restore(ahead.a, a.file.bytes);
+  ahead.ban("bob", 1min); // It is forgotten, although it ends later than the ban of ada.
+  for (int i = 0; i < 2; ++i) {
+    ahead.a.wall_clock += 1h;
+    ahead.a.advance(1h);
+  }
+  CHECK(std::ranges::count(ahead.a.file.bytes, '\n') == 2);
+  ahead.a.wall_clock = 2h;
+  CHECK(ahead.restored() == "ada ");
+}
+
+TEST_CASE_METHOD(gateway_with_file,
+                 "ban store: an edited file opens, and stays until the next ban") {
+  const std::string start =
+      GENERATE("\xEF\xBB\xBF{\"rollcall_bans\":1}\n", "{\"rollcall_bans\":1}\n",
+               "\r\n { \"rollcall_bans\" : 1 }\r\n\r\n");
+  const auto edited =
+      start + R"({"key": "ada", "topic": null, "version": 0, "until": 9, "kept_until": 9})";
+  restore(a, edited);
+  a.advance(1min);
+  CHECK(a.logic->is_banned("room", "ada"));
+  CHECK((a.warnings.empty() && a.file.bytes == edited));
+  ban("bob");
+  CHECK(a.file.bytes // as release 1.0.0 needs it
+        == std::string{ban_file::header}
+               + ban_file::lines_of({{"ada", "", 0s, 9ms, 9ms}, {"bob", "", 0s, 1h, 1h}}));
+}
+
+TEST_CASE_METHOD(gateway_with_file, "ban store: a mistake is named by its line, and never erased") {
+  const auto [line, fault] = GENERATE(table<std::string, std::string>({
+      {"{\"key\":\"m\xFCller\",\"topic\":\"\",\"version\":0,\"until\":9,\"kept_until\":9}",
+       "line 3 is not UTF-8"},
+      {"{key: ada}", "line 3 is not a JSON object"},
+      {R"({"key":"ada","version":0,"until":9,"kept_until":9})", "line 3 needs the strings key"},
+  }));
+  restore(a, std::string{ban_file::header} + "\n" + line + "\n");
+  CHECK((a.warnings.at(0).contains(fault) && !a.warnings[0].contains("crash")));
+  CHECK(a.disk_operations == 0);
+  for (int i = 0; i < 200; ++i) ban("bob");
+  CHECK(std::ranges::count(a.file.bytes, '\n') < 100);
+  CHECK(a.file.bytes.contains(line));
+}
+
+TEST_CASE_METHOD(gateway_with_file, "ban store: a stale file brings no lifted ban back") {
+  ban("ada");
+  ban("bob");
+  const auto stale = a.file.bytes;
+  const auto start_beside_stale_file = [&stale](host& x, const std::string& own) {
+    if (!own.empty()) restore(x, own);
+    std::istringstream file{stale};
+    REQUIRE(x.logic->banning.adopt(file, "stale", "lobby"));
+    x.settle();
+  };
+  gateway_with_file moved, again;
+  start_beside_stale_file(moved.a, {});
+  CHECK(moved.restored() == "ada bob ");
+  moved.ban("ada", 0s);
+  moved.a.wall_clock = GENERATE(0h, 100h);
+  for (int i = 0; i < 200; ++i) moved.ban("eve", 0s); // The file is rewritten.
+  moved.a.advance(59min);
+  start_beside_stale_file(again.a, moved.a.file.bytes);
+  CHECK(again.restored() == "bob ");
 }
 
 TEST_CASE_METHOD(gateway_with_file,
@@ -125,7 +197,7 @@ TEST_CASE_METHOD(gateway_with_file,
   ban("ada", 0s); // b is down.
   host next_a{'c'}, next_b{'d'};
   next_a.wall_clock = next_b.wall_clock = 59min;
-  a.file.compact(a.logic->capacity.bans, 59min);
+  a.file.compact(a.logic->capacity.bans, {59min});
   restore(next_a, a.file.bytes);
   restore(next_b, b.file.bytes);
   REQUIRE(next_b.logic->is_banned({}, "ada"));

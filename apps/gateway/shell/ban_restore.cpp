@@ -1,0 +1,93 @@
+#include "gateway/shell/ban_restore.hpp"
+
+#include <fmt/format.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <system_error>
+
+namespace rollcall::gateway {
+
+namespace {
+
+/// Returns why `read(file)` has not read the file; empty if it has.
+template <class Read>
+std::string read_saved_bans(const std::filesystem::path& path, Read read) {
+  std::ifstream file{path};
+  if (!file) return std::generic_category().message(errno);
+  return read(file) ? "" : "it is damaged, or of a later release";
+}
+
+std::set<std::filesystem::path> find_other_ban_files(const engine& gateway, const ban_disk& disk) {
+  std::set<std::filesystem::path> found;
+  const auto directory = disk.path().parent_path();
+  std::error_code error, ignored;
+  for (std::filesystem::directory_iterator i{directory, error}, end; !error && i != end;
+       i.increment(error)) {
+    const auto name = i->path().filename();
+    if (name != disk.path().filename() && ban_file::is_of_cluster(name.string(), disk.owner())
+        && i->is_regular_file(ignored))
+      found.insert(i->path());
+  }
+  if (error && error != std::errc::no_such_file_or_directory && disk.is_directory_given())
+    gateway.warn(fmt::format("bans that were saved at another address cannot be restored from {} "
+                             "({}): let the gateway list that directory",
+                             directory.string(), error.message()));
+  return found;
+}
+
+/// Such a file may be another user's, so it does not stop the start.
+void adopt_other_ban_files(engine& gateway, ban_disk& disk) {
+  for (const auto& path : find_other_ban_files(gateway, disk)) {
+    const auto why = read_saved_bans(path, [&](std::istream& file) {
+      return gateway.banning.adopt(file, path.string(), disk.owner().tracker);
+    });
+    if (why.empty())
+      disk.on_adopted(path);
+    else
+      gateway.warn(fmt::format("the bans in {} cannot be read ({}), so the gateway starts without "
+                               "them: correct that, or remove the file",
+                               path.string(), why));
+  }
+}
+
+void warn_of_other_ban_files(const engine& gateway, const ban_disk& disk) {
+  if (const auto others = find_other_ban_files(gateway, disk); !others.empty())
+    gateway.warn(fmt::format("the gateway starts without the bans in {}, which were saved at "
+                             "another address: if they are its own, start it with "
+                             "--state-directory {}",
+                             others.begin()->string(), disk.path().parent_path().string()));
+}
+
+} // namespace
+
+problem restore_saved_bans(engine& gateway, ban_disk& disk) {
+  const auto path = disk.path().string();
+  if (path.empty()) return {};
+  const auto unreadable = [&](const std::string& why) -> problem {
+    return {errc::bad_option, "the bans in " + path + " cannot be read (" + why
+                                  + "): correct that, or remove the file to start without them"};
+  };
+  std::error_code error;
+  const bool has_own_file = std::filesystem::exists(std::filesystem::status(path, error));
+  if (has_own_file) {
+    const auto why = read_saved_bans(
+        path, [&](std::istream& file) { return gateway.banning.restore(file, path); });
+    if (!why.empty()) return unreadable(why);
+  } else if (error != std::errc::no_such_file_or_directory) {
+    if (!gateway.options.state_directory.empty()) return unreadable(error.message());
+    // The default directory may be another user's, and most gateways never ban anybody.
+    gateway.warn("no bans can be restored from " + path + ": " + error.message()
+                 + ": give --state-directory a directory that the gateway can write to");
+    return {};
+  }
+  if (disk.is_directory_given())
+    adopt_other_ban_files(gateway, disk);
+  else if (!has_own_file)
+    warn_of_other_ban_files(gateway, disk);
+  return {};
+}
+
+} // namespace rollcall::gateway
