@@ -206,12 +206,13 @@ bool store::parts::track_at_once(birth b, std::span<const std::string> keys, cha
 }
 
 errc store::update(std::string_view topic, std::string_view key, std::uint64_t actor,
-                   std::string_view meta, changes& out) {
+                   std::string_view meta, changes& out, claim_rank new_rank) {
   auto& p = *p_;
   const auto old = p.table->find(p.own.no, {topic, key, actor});
   if (old == 0) return errc::nopresence;
   birth next{0, topic, key, actor, meta, std::nullopt, p.table->view(old).ref()};
   next.rank = p.table->rank_of(old);
+  if (new_rank != 0) next.rank = new_rank;
   const auto cost = record::cost(key.size(), meta.size());
   if (p.limit_reached(next, 0, cost, p.table->cost_of(old)) != limit::none)
     return errc::limit_reached;

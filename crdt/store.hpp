@@ -104,8 +104,9 @@ public:
   /// Tracks these keys, from `done` on, as if one by one. All else is that of the birth. Stops at
   /// the first key that is refused; `done` counts those before it.
   errc track_many(birth, std::span<const std::string> keys, std::size_t& done, changes& out);
+  /// A claim keeps its rank, unless `new_rank` is set.
   errc update(std::string_view topic, std::string_view key, std::uint64_t actor,
-              std::string_view meta, changes& out);
+              std::string_view meta, changes& out, claim_rank new_rank = 0);
   errc untrack(std::string_view topic, std::string_view key, std::uint64_t actor, changes& out,
                leave_reason = leave_reason::untracked);
   /// Untracks at most `max` presences of these actors. Returns true when none are left.

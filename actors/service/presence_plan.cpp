@@ -10,7 +10,6 @@ namespace rollcall::actors {
 presence_plan::actions presence_plan::set(listing wanted, owner_id id) {
   auto& who = owners_[id];
   who.id = id;
-  who.since = wanted.since;
   who.latest_call = ++now_;
   const auto [found, is_new] =
       places_.try_emplace({std::move(wanted.topic), std::move(wanted.key)});
@@ -20,8 +19,9 @@ presence_plan::actions presence_plan::set(listing wanted, owner_id id) {
     here.created = now_;
   }
   const bool arrives = std::ranges::find(here.calls, &who, &call::by) == here.calls.end();
-  auto& added = who.calls.emplace_back(call{now_, &who, &here, std::move(wanted.data),
-                                            wanted.is_claim ? intent::claim : intent::undecided});
+  const auto wants = wanted.is_claim ? intent::claim : intent::undecided;
+  auto& added =
+      who.calls.emplace_back(call{now_, &who, &here, std::move(wanted.data), wants, wanted.since});
   here.calls.push_back(&added);
   who.decide_intents();
   drop_superseded(added);
@@ -133,8 +133,10 @@ void presence_plan::owner::decide_intents() {
     };
     const bool follows_claim =
         previous != nullptr && previous->where == one.where && previous->is_claim();
-    if (one.wants == intent::undecided && follows_claim)
+    if (one.wants == intent::undecided && follows_claim) {
       one.wants = previous->wants == intent::claim ? intent::inherit_claim : previous->wants;
+      one.since = previous->since;
+    }
     if (one.wants == intent::undecided && std::ranges::none_of(one.where->calls, is_earlier_claim))
       one.wants = intent::track;
     previous = &one;
@@ -287,6 +289,7 @@ void presence_plan::learn(const open_request& sent, outcome result) {
     const bool has_joined = sent.what == operation::join && result == outcome::done;
     here.state = membership::listed;
     if (has_joined || here.kind == joined_by::nothing) here.kind = sent.kind;
+    if (sent.what == operation::join && sent.kind == joined_by::claim) here.since = sent.since;
     if (result == outcome::done) pause_ = first_pause;
   }
 }
@@ -295,8 +298,9 @@ void presence_plan::send(call& one, operation what) {
   auto& here = *one.where;
   if (one.state == progress::waiting) one.state = progress::sent;
   if (here.state != membership::listed) here.state = membership::unknown;
-  await_reply({&here, one.time, what, one.is_claim() ? joined_by::claim : joined_by::track},
-              {here.name->first, here.name->second, one.data, one.is_claim(), one.by->since});
+  const auto kind = one.is_claim() ? joined_by::claim : joined_by::track;
+  await_reply({&here, one.time, what, kind, one.since},
+              {here.name->first, here.name->second, one.data, one.is_claim(), one.since});
 }
 
 /// A leave waits neither for an earlier request, nor for the end of a pause.
@@ -326,7 +330,10 @@ void presence_plan::advance(place& here) {
   } else if (here.state != membership::left && here.is_unwanted()) {
     send_leave(here);
   } else if (next != nullptr && here.line == traffic::idle) {
-    const bool fits = here.state == membership::listed && !here.has_wrong_kind_for(*next);
+    // A join renews a listed claim. An update would keep its time.
+    const bool renews = next->is_claim() && next->since != here.since;
+    const bool fits =
+        here.state == membership::listed && !here.has_wrong_kind_for(*next) && !renews;
     send(*next, may_join && !fits ? operation::join : operation::update);
   }
 }

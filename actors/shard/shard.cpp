@@ -67,6 +67,12 @@ expected<track_reply> shard::track_actor(const Message& call,
 expected<ref> shard::track(const cluster::op_track& what, const meta& data, bool is_claim,
                            std::optional<std::uint64_t> since_us) {
   auto actions = is_claim ? step(cluster::op_claim{what, wall_now_us(), since_us}) : step(what);
+  if (is_claim && since_us && actions.code == errc::already_tracked) {
+    batch_.add_track(std::move(actions), data); // This ends the batch.
+    cluster::op_update renewal{what.topic, what.key, what.actor, what.meta};
+    renewal.rank = *since_us;
+    actions = step(renewal);
+  }
   const auto code = actions.code;
   const auto joined = actions.ref;
   batch_.add_track(std::move(actions), data);

@@ -50,9 +50,11 @@ public:
 
   bool empty() const noexcept { return steps_.empty(); }
   /// A claim that replaces another one ends the batch, so that a restart cannot lose the news of
-  /// it.
+  /// it. So does the renewal of a claim, which is an update and needs a diff of its own.
   bool full() const noexcept {
-    return steps_.size() >= max_size || (!empty() && !steps_.back().actions.replaced.empty());
+    if (empty()) return false;
+    const auto& last = steps_.back().actions;
+    return steps_.size() >= max_size || !last.replaced.empty() || last.prev_ref.has_value();
   }
 
   /// Calls `publish(std::span<unpublished_step>)`, then sends the replies and empties the batch.

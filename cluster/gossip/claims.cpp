@@ -36,23 +36,37 @@ claims::new_claim claims::prepare(const op_claim& e) const {
   return {std::min(std::max(e.wall_us, seen + 1), crdt::max_rank), own};
 }
 
-/// A hidden claim wins later, by its join.
 claims::new_claim claims::prepare_since(const op_claim& e, crdt::claim_rank rank) const {
   const auto& table = ctx_.st.table();
-  new_claim result{rank, own_claim(e.topic, e.key)};
-  crdt::standing best{rank, ctx_.st.self().name, e.actor};
-  bool is_tracked = false;
+  new_claim result{rank, own_claim(e.topic, e.key), best_rival(e, rank)};
+  if (result.loses_to == 0) return result;
   table.each_of_key(e.topic, e.key, [&](crdt::handle h) {
-    const auto other = table.view(h);
-    const bool is_own = other.replica() == ctx_.st.self();
-    is_tracked = is_tracked || (is_own && other.actor() == e.actor);
-    const bool competes = is_own || (table.visible(h) && ctx_.st.holds(other.replica()));
+    if (table.view(h).replica() == ctx_.st.self() && table.view(h).actor() == e.actor)
+      result.loses_to = 0; // The track fails with `already_tracked`.
+  });
+  return result;
+}
+
+bool claims::can_renew(const op_update& e) const {
+  const auto& table = ctx_.st.table();
+  const auto own = own_claim(e.topic, e.key);
+  return own != 0 && table.view(own).actor() == e.actor && table.rank_of(own) < e.rank
+         && best_rival(e, e.rank) == 0;
+}
+
+/// Returns the best listed claim, if it beats that rank. A hidden claim wins later, by its join.
+crdt::handle claims::best_rival(const crdt::birth& claim, crdt::claim_rank rank) const {
+  const auto& table = ctx_.st.table();
+  crdt::standing best{rank, ctx_.st.self().name, claim.actor};
+  crdt::handle found = 0;
+  table.each_of_key(claim.topic, claim.key, [&](crdt::handle h) {
+    const auto& whose = table.view(h).replica();
+    const bool competes = whose == ctx_.st.self() || (table.visible(h) && ctx_.st.holds(whose));
     if (!competes || table.standing_of(h) < best) return;
     best = table.standing_of(h);
-    result.loses_to = h;
+    found = h;
   });
-  if (is_tracked) result.loses_to = 0; // The track fails with `already_tracked`.
-  return result;
+  return found;
 }
 
 crdt::handle claims::own_claim(std::string_view topic, std::string_view key) const {

@@ -27,6 +27,9 @@ public:
     crdt::handle loses_to = 0; ///< The best listed claim, if it beats the new one.
   };
   new_claim prepare(const op_claim&) const;
+  /// Returns true if the actor has a claim with a lower rank, and no listed claim beats the new
+  /// rank. Otherwise the renewal would cancel a `defeat` that is still due.
+  bool can_renew(const op_update&) const;
 
   void on(const say_bye&);
   /// Call it for each frame of a peer that is up.
@@ -49,6 +52,7 @@ private:
   };
 
   new_claim prepare_since(const op_claim&, crdt::claim_rank) const;
+  crdt::handle best_rival(const crdt::birth&, crdt::claim_rank) const;
   crdt::handle own_claim(std::string_view topic, std::string_view key) const;
   void wait_for(crdt::handle rival, instant deadline);
   void confirm();

@@ -58,6 +58,7 @@ struct op_track_many {
   std::uint64_t actor;
   std::string_view meta;
 };
+/// With a `rank`, it renews the actor's claim, or fails with already_tracked: see `claims::can_renew`.
 struct op_update : crdt::birth {
   op_update(std::string_view in, std::string_view under, std::uint64_t who,
             std::string_view with) noexcept

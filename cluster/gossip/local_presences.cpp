@@ -94,8 +94,12 @@ void local_presences::on(const op_track_many& e) {
 
 void local_presences::on(const op_update& e) {
   finish_untracks(e.actor);
+  if (e.rank != 0 && !claims_.can_renew(e)) {
+    ctx_.out.code = errc::already_tracked;
+    return;
+  }
   auto did = ctx_.spare_changes.take();
-  ctx_.out.code = ctx_.st.update(e.topic, e.key, e.actor, e.meta, did);
+  ctx_.out.code = ctx_.st.update(e.topic, e.key, e.actor, e.meta, did, e.rank);
   if (ctx_.out.code != errc::none) return;
   ctx_.out.ref = rollcall::ref{ctx_.st.self().inc, ctx_.st.clock()};
   ctx_.out.prev_ref = ctx_.st.table().view(did.back().what).prev_ref();

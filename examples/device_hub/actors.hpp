@@ -34,7 +34,7 @@ protected:
     // A node that was frozen accepts connections that their devices have given up. So claim only
     // after the device has answered, or a dead connection would evict the live one.
     if (phase_ == phase::greeting && line.starts_with("hello ")) {
-      me_.claim("devices", device_, describe(line.substr(6)));
+      me_.claim("devices", device_, describe(line.substr(6)), greeted_at_);
       phase_ = phase::online;
     } else if (phase_ == phase::online && line.starts_with("status ")) {
       me_.set("devices", device_, describe(line.substr(7)));
@@ -85,7 +85,8 @@ private:
   rollcall::tracker hub_;
   std::string device_;
   caf::timespan heartbeat_;
-  /// Its claim dates from now, before the greeting. So an answer that is read late cannot win.
+  /// The claim dates from the greeting. So an answer that is read late cannot win.
+  caf::timestamp greeted_at_ = hub_.now();
   rollcall::own_presence me_{this, hub_};
   enum class phase { greeting, online, leaving, unlisted } phase_ = phase::greeting;
   int silent_ticks_ = 0;

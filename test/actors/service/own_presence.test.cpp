@@ -83,7 +83,8 @@ TEST_CASE_METHOD(session_world, "own_presence: a rejected move is reported, and 
   CHECK(eventually([&] { return number_in("a") == 1; }));
 }
 
-TEST_CASE_METHOD(session_world, "own_presence: a claim has the time of the constructor") {
+TEST_CASE_METHOD(session_world, "own_presence: a claim with an earlier time loses") {
+  const auto greeting = lobby.now();
   std::this_thread::sleep_for(1ms);
   puppet newer{system.get()};
   newer.run([&] {
@@ -92,7 +93,7 @@ TEST_CASE_METHOD(session_world, "own_presence: a claim has the time of the const
     claimant.set("a", "ada", {{"n", 2}}); // It stays a claim.
   });
   CHECK(watcher.next(2) == "+ada!, -ada:updated +ada");
-  ada.run([&] { me->claim("a", "ada", {{"n", 1}}); });
+  ada.run([&] { me->claim("a", "ada", {{"n", 1}}, greeting); });
   CHECK(ada.next() == "replaced");
   CHECK(lobby.count("a") == 1);
   CHECK(number_in("a") == 2);

@@ -14,6 +14,7 @@
 #include <span>
 #include <sstream>
 #include <stdexcept>
+#include <utility>
 
 namespace plan_search {
 namespace {
@@ -150,7 +151,8 @@ private:
       note(number, ": owner ", next.owner, is_claim ? " claims " : " sets ", name_of(next.place));
       used_places_ = std::max(used_places_, next.place + 1);
       supersede(id, number);
-      carry_out(plan_.set({{name_of(next.place)}, "key", meta_of(number), is_claim}, id));
+      const std::chrono::microseconds since{is_claim ? number + 1 : 0};
+      carry_out(plan_.set({{name_of(next.place)}, "key", meta_of(number), is_claim, since}, id));
     }
   }
 
@@ -169,17 +171,30 @@ private:
     is_pausing_ = is_pausing_ || todo.pause;
   }
 
-  static plan::outcome apply(plan::operation what, entry sent, std::optional<entry>& here) {
+  plan::outcome apply(plan::operation what, entry sent, std::size_t place,
+                      std::chrono::microseconds since) {
+    auto& here = listed_[place];
     if (what == plan::operation::leave) {
       here.reset();
     } else if (what == plan::operation::join) {
-      if (here) return plan::outcome::already_listed;
+      require(!sent.is_claim || has_time_of_a_claim(sent.call, since), "a claim has another time");
+      const bool renews = here && here->is_claim && sent.is_claim && since_[place] < since;
+      if (here && !renews) return plan::outcome::already_listed;
       here = sent;
+      since_[place] = since;
     } else {
       if (!here) return plan::outcome::not_listed;
       here->call = sent.call;
     }
     return plan::outcome::done;
+  }
+
+  /// A `set` may claim in place of an earlier claim of its owner.
+  bool has_time_of_a_claim(std::size_t call, std::chrono::microseconds since) const {
+    const auto number = static_cast<std::size_t>(since.count() - 1);
+    if (steps_[call].what == verb::claim) return number == call;
+    return number < call && steps_[number].what == verb::claim
+           && steps_[number].id == steps_[call].id && steps_[number].place == steps_[call].place;
   }
 
   void serve(std::size_t place, fault failure) {
@@ -188,7 +203,7 @@ private:
     const auto call = static_cast<std::size_t>(where.data.view()["call"].as_int().value_or(0));
     auto result = plan::outcome::rejected;
     if (failure == fault::none || failure == fault::lost_reply)
-      result = apply(what, {call, where.is_claim}, listed_[place]);
+      result = apply(what, {call, where.is_claim}, place, where.since);
     if (failure == fault::lost_request || failure == fault::lost_reply)
       result = plan::outcome::try_again;
     constexpr std::array operations{"join", "update", "leave"};
@@ -225,6 +240,8 @@ private:
       if (const auto here = listed_[place]) {
         note("  = ", name_of(place), here->is_claim ? " is claimed by " : " has ", here->call);
         require(!plan_.empty(), "the plan is empty while the actor is listed");
+        if (here->is_claim && steps_[here->call].what == verb::claim)
+          require(std::cmp_greater(since_[place].count(), here->call), "a claim has an old time");
       }
     }
     require(explanation{steps_, listed_}.exists(), "the actor is not listed as in the model");
@@ -238,6 +255,7 @@ private:
   std::map<plan::owner_id, std::size_t> latest_;
   std::array<std::vector<plan::request>, place_count> mailboxes_;
   listings listed_;
+  std::array<std::chrono::microseconds, place_count> since_{}; ///< The time of each listed claim.
   history steps_;
   std::size_t last_rest_ = 0;
   std::size_t used_places_ = 0;
