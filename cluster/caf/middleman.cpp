@@ -120,6 +120,7 @@ public:
   }
 
   caf::strong_actor_ptr make_proxy(caf::node_id node, caf::actor_id actor) override {
+    const compat::borrowed_log log{system()};
     if (actor == caf::invalid_actor_id || !instance.tbl().lookup_direct(node))
       return io::basp_broker::make_proxy(std::move(node), actor);
     caf::actor_config cfg;

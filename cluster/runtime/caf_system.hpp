@@ -160,6 +160,23 @@ private:
 #endif
 };
 
+/// Lends the system's log to a thread that has none. `caf::make_actor` needs one if CAF was built
+/// with the log level DEBUG or TRACE. Unlike `spawn`, it does not set the log itself.
+class borrowed_log {
+public:
+  explicit borrowed_log(caf::actor_system& system) {
+    if (is_borrowed_) CAF_SET_LOGGER_SYS(&system);
+  }
+  ~borrowed_log() {
+    if (is_borrowed_) CAF_SET_LOGGER_SYS(static_cast<caf::actor_system*>(nullptr));
+  }
+  borrowed_log(const borrowed_log&) = delete;
+  borrowed_log& operator=(const borrowed_log&) = delete;
+
+private:
+  const bool is_borrowed_ = caf::logger::current_logger() == nullptr;
+};
+
 // -- executors -------------------------------------------------------------------
 /// An executor of our own. CAF calls `execute`, from any thread, for an actor that has
 /// messages; the callee then owns a reference to it.

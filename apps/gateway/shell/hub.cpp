@@ -35,6 +35,7 @@ public:
 /// when it ends, so that nobody waits for a thread that only starts it.
 caf::actor spawn_browser(caf::actor_system& system) {
   static std::atomic<std::uint64_t> next{first_browser_number};
+  const compat::borrowed_log log{system};
   caf::actor_config cfg;
 #if ROLLCALL_CAF_0
   auto*& runs_in = cfg.host;
