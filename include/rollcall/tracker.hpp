@@ -256,6 +256,8 @@ public:
   template <class Who>
   [[nodiscard]] expected<ref> claim(const Who& who, std::string_view topic, std::string_view key,
                                     const meta& data = {}) const {
+    static_assert(detail::may_handle<Who, replaced_msg>(),
+                  "a typed claimer needs result<void>(replaced_msg) in its interface");
     auto x =
         ask<track_reply>(claim_msg{address_of(who), std::string{topic}, std::string{key}, data});
     if (!x) return std::move(x.error());

@@ -31,6 +31,7 @@ add_test(NAME wrong_calls COMMAND_EXPAND_LISTS
                  ${CMAKE_CURRENT_SOURCE_DIR}/wrong_calls.cpp)
 set(diagnostics "warning[^\n]*nodiscard" "warning[^\n]*nodiscard" "error[^\n]*deleted[^\n]*begin"
                 "error[^\n]*deleted[^\n]*lower_bound" "error[^\n]*deleted[^\n]*upper_bound"
-                "error[^\n]*a typed follower needs" "error[^\n]*a typed subscriber needs")
+                "error[^\n]*a typed follower needs" "error[^\n]*a typed subscriber needs"
+                "error[^\n]*a typed claimer needs")
 list(JOIN diagnostics ".*" diagnostics)
 set_tests_properties(wrong_calls PROPERTIES LABELS "compute;full" PASS_REGULAR_EXPRESSION "${diagnostics}")

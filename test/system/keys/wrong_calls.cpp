@@ -8,6 +8,7 @@ namespace rc = rollcall;
 using deaf_actor = rc::compat::typed_actor<caf::result<void>(bool)>;
 using listener_actor = rc::compat::extended<deaf_actor, caf::result<void>(rc::state_msg),
                                             caf::result<void>(rc::diff_msg)>;
+using claimer_actor = rc::compat::extended<deaf_actor, caf::result<void>(rc::replaced_msg)>;
 
 std::size_t right_calls(listener_actor::pointer self, const rc::tracker& lobby) {
   rc::follow(self, lobby, rc::on_all());
@@ -19,6 +20,12 @@ std::size_t right_calls(listener_actor::pointer self, const rc::tracker& lobby) 
   return lobby.subscribe_actor(listener_actor{self}, rc::on_all()) ? bytes : 0;
 }
 
+bool right_claims(deaf_actor::pointer deaf, const claimer_actor& claimer,
+                  const rc::tracker& lobby) {
+  rc::own_presence{deaf, lobby}.set("room", "bob");
+  return static_cast<bool>(lobby.claim(claimer, "room", "ada"));
+}
+
 #ifdef WRONG_CALLS
 void wrong_calls(deaf_actor::pointer self, const rc::tracker& lobby) {
   rc::send_request(self, lobby, rc::count_msg{"room"});
@@ -28,5 +35,6 @@ void wrong_calls(deaf_actor::pointer self, const rc::tracker& lobby) {
   lobby.list("room").upper_bound("ada");
   rc::follow(self, lobby, rc::on_all());
   static_cast<void>(lobby.subscribe_actor(deaf_actor{self}, rc::on_all()));
+  static_cast<void>(lobby.claim(deaf_actor{self}, "room", "ada"));
 }
 #endif
