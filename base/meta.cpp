@@ -289,8 +289,6 @@ detail::meta_literal::meta_literal(std::initializer_list<meta_literal> all) {
       auto& pair = std::get<meta_value::array>(x.value.data());
       fields.emplace_back(std::move(std::get<std::string>(pair[0].data())), std::move(pair[1]));
     }
-  } else if (all.size() == 1) {
-    value = std::move(first->value);
   } else {
     is_field = all.size() == 2 && std::holds_alternative<std::string>(first->value.data());
     auto& elements = value.data().emplace<meta_value::array>();

@@ -274,8 +274,8 @@ class meta {
 public:
   meta() = default; ///< the empty map
   /// Takes {"name", value} for each field. A value in braces is a map if all its elements are
-  /// {"name", value}, and otherwise an array. But `{}` is null, and one value in braces is that
-  /// value: write `meta_value::array{"a"}` for an array with fewer than two elements.
+  /// {"name", value}, and otherwise an array. But `{}` is null: write `meta_value::array{}` or
+  /// `meta_value::map{}` for an empty one.
   meta(std::initializer_list<detail::meta_field> fields);
   template <std::same_as<meta_value::member> T>
   meta(std::initializer_list<T> members) : meta(meta_value{meta_value::map(members)}) {}

@@ -42,11 +42,16 @@ TEST_CASE("nested braces in a meta are arrays and maps") {
   CHECK(meta{{"all", {{{"id", 1}}, {{"id", 2}}}}}.to_json() == R"({"all":[{"id":1},{"id":2}]})");
 }
 
+TEST_CASE("one value in braces is an array, as two values are") {
+  CHECK(meta{{"tags", {"admin"}}}.to_json() == R"({"tags":["admin"]})");
+  CHECK(meta{{"ids", {7}}, {"n", 7}}.to_json() == R"({"ids":[7],"n":7})");
+  CHECK(meta{{"user", {{"tags", {"admin"}}}}}.to_json() == R"({"user":{"tags":["admin"]}})");
+  CHECK(meta{{"rows", {{"x", "y", "z"}}}}.to_json() == R"({"rows":[["x","y","z"]]})");
+  CHECK(meta{{"all", {{{"x", 1}, {"y", 2}}}}}.to_json() == R"({"all":[{"x":1,"y":2}]})");
+}
+
 TEST_CASE("braces that a meta accepted before nested lists keep their meaning") {
   CHECK(meta{{"a", {}}}.to_json() == R"({"a":null})");
-  CHECK(meta{{"a", {"x"}}}.to_json() == R"({"a":"x"})");
-  CHECK(meta{{"a", {{"x", "y", "z"}}}}.to_json() == R"({"a":["x","y","z"]})");
-  CHECK(meta{{"a", {{{"x", 1}, {"y", 2}}}}}.to_json() == R"({"a":{"x":1,"y":2}})");
   CHECK(meta{{{"a", 1}, {"b", 2}}}.to_json() == R"({"a":1,"b":2})");
   CHECK(meta{{"a", meta_value{42}}}.to_json() == R"({"a":42})");
   const meta_value::member one{"a", 1};
