@@ -73,7 +73,7 @@ int main() {
   const rollcall::tracker_options options{.name = "fleet"};
   auto front = rollcall::find_tracker(system_a.spawn<rollcall::tracker_impl>(options, *a));
   auto office = rollcall::find_tracker(system_b.spawn<rollcall::tracker_impl>(options, b));
-  if (!front || !office) return 1;
+  if (!front || !office || !rollcall::wait_until_ready(*office)) return 1;
 
   front_end devices(*front);
   // The first two devices continue to send; the third one stops after a while.

@@ -31,6 +31,11 @@ struct access {
   static std::shared_ptr<callback_gate> gate_of(const subscription& x) { return x.gate_.lock(); }
   /// Null for a default-constructed tracker.
   static tracker_state* state_of(const tracker& x) noexcept { return x.home_.get(); }
+  /// Returns a handle whose reads do not log `not_ready`. That notice is for the application.
+  static tracker for_own_reads(tracker x) noexcept {
+    x.expects_early_reads_ = true;
+    return x;
+  }
   /// Sends that message to a shard, and waits for the reply.
   template <class Reply, class Message>
   static constexpr auto ask() {

@@ -22,6 +22,8 @@ public:
   std::atomic<bool> was_complete{false}; ///< See `completeness_watch`.
   /// A subscription has come before readiness, so its first state may have waited.
   std::atomic<bool> has_early_subscriber{false};
+  /// The application has read a list. Readiness is never lost, so only that read is checked.
+  std::atomic<bool> has_checked_read{false};
   std::atomic_flag has_warned_of_exclusion; ///< All readiness checks share one warning.
 
 private:

@@ -110,7 +110,8 @@ struct roster::impl {
   /// Reads the tracker, which may be ahead of the diffs. Without a key, it reads the whole topic.
   roster_entries read(const std::string& topic, const std::optional<std::string>& key) {
     actors::await_complete_list(tracker, topic);
-    const auto list = [&] { return key ? tracker.get_by_key(topic, *key) : tracker.list(topic); };
+    const auto lists = actors::access::for_own_reads(tracker);
+    const auto list = [&] { return key ? lists.get_by_key(topic, *key) : lists.list(topic); };
     if (!subscribers->has_topic(topic)) return fetch(topic, group(list()));
     const auto shard = tracker.shard_of(topic);
     std::optional<locked_topic> lock{std::in_place, reads, topic};

@@ -252,9 +252,10 @@ std::vector<metric> metrics_of(const tracker& t) {
   const auto replicas = t.replicas();
   if (!counted || !replicas) return {};
   const auto& s = *counted;
+  const auto lists = actors::access::for_own_reads(t);
   collector to{{{"tracker", t.name()}}};
 
-  to.gauge("rollcall_topics", "topics that have at least one presence", static_cast<double>(t.count_topics()));
+  to.gauge("rollcall_topics", "topics that have at least one presence", static_cast<double>(lists.count_topics()));
   std::size_t up = 0;
   for (const auto& r : *replicas) up += r.up;
   constexpr auto of_replicas = "known replicas, including this node's own";
@@ -265,7 +266,7 @@ std::vector<metric> metrics_of(const tracker& t) {
            "this node's presences in its fullest shard; limits apply per shard",
            static_cast<double>(s.fullest_shard));
   to.gauge("rollcall_listed_presences", "presences that lists show",
-           static_cast<double>(t.count_presences()));
+           static_cast<double>(lists.count_presences()));
   add_leaving(to, t);
   add_lost_nodes(to, *replicas);
   add_limit_usage(to, t, s, replicas->size());

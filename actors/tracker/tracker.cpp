@@ -10,6 +10,7 @@
 #include "actors/state/ignored_replies.hpp"
 #include "actors/state/node_state.hpp"
 #include "actors/shard/handler_host.hpp"
+#include "actors/shard/readiness_watch.hpp"
 #include "actors/tracker/router.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/simulator.hpp"
@@ -376,36 +377,52 @@ expected<presence> tracker::find(const lease& which) const {
 namespace {
 
 template <class T, class F>
-T read_table(const std::shared_ptr<tracker_state>& where, std::size_t shard, F f) {
-  if (!where) return {};
+T read_table(const tracker_state* where, std::size_t shard, F f) {
+  if (where == nullptr) return {};
   return where->shards().read(shard,
                      [&](const published_shard* x) { return x && x->table ? f(*x->table) : T{}; });
 }
 
+[[gnu::cold]] void check_first_read(tracker_state& home) {
+  if (home.readiness().has_checked_read.exchange(true) || home.ended() != errc::none
+      || known_stage(home) != held_calls::stage::starting)
+    return;
+  notify({notice_level::warning, "not_ready", errc::none, home.node_name(), home.name(),
+          "a list or a count may lack the presences of other nodes, because this node has just "
+          "started: call wait_until_ready first, or send the query as a message"});
+}
+
 } // namespace
 
+const tracker_state* tracker::begin_read() const {
+  if (home_ && !expects_early_reads_
+      && !home_->readiness().has_checked_read.load(std::memory_order_relaxed))
+    check_first_read(*home_);
+  return home_.get();
+}
+
 presence_list tracker::list(std::string_view topic) const {
-  return read_table<presence_list>(home_, shard_of(topic),
+  return read_table<presence_list>(begin_read(), shard_of(topic),
                                    [&](const auto& x) { return x.list(topic); });
 }
 
 presence_list tracker::get_by_key(std::string_view topic, std::string_view key) const {
-  return read_table<presence_list>(home_, shard_of(topic),
+  return read_table<presence_list>(begin_read(), shard_of(topic),
                                    [&](const auto& x) { return x.get_by_key(topic, key); });
 }
 
 std::size_t tracker::count(std::string_view topic) const {
-  return read_table<std::size_t>(home_, shard_of(topic),
+  return read_table<std::size_t>(begin_read(), shard_of(topic),
                                  [&](const auto& x) { return x.count(topic); });
 }
 
 std::size_t tracker::count_keys(std::string_view topic) const {
-  return read_table<std::size_t>(home_, shard_of(topic),
+  return read_table<std::size_t>(begin_read(), shard_of(topic),
                                  [&](const auto& x) { return x.count_keys(topic); });
 }
 
 presence_list tracker::dirty_list(std::string_view topic) const {
-  return read_table<presence_list>(home_, shard_of(topic),
+  return read_table<presence_list>(begin_read(), shard_of(topic),
                                    [&](const auto& x) { return x.dirty_list(topic); });
 }
 
@@ -425,10 +442,11 @@ void tracker::each_topic(std::string_view first,
     presence_list all;
     presence_list::iterator at;
   };
+  const auto* const home = begin_read();
   std::vector<names> shards;
   for (std::size_t i = 0; i < pool_size(); ++i) {
     names x;
-    x.table = home_->shards().read(i, [](const published_shard* y) { return y ? y->table : nullptr; });
+    x.table = home->shards().read(i, [](const published_shard* y) { return y ? y->table : nullptr; });
     if (x.table) x.all = x.table->topic_names();
     x.at = x.all.lower_bound(first);
     if (x.at != x.all.end()) shards.push_back(std::move(x));
@@ -452,9 +470,9 @@ void tracker::each_topic(std::string_view first,
 namespace {
 
 template <class F>
-std::size_t sum_of_shards(const std::shared_ptr<tracker_state>& where, F f) {
+std::size_t sum_of_shards(const tracker_state* where, F f) {
   std::size_t sum = 0;
-  for (std::size_t i = 0; where && i < where->size(); ++i)
+  for (std::size_t i = 0; where != nullptr && i < where->size(); ++i)
     sum += read_table<std::size_t>(where, i, f);
   return sum;
 }
@@ -462,11 +480,11 @@ std::size_t sum_of_shards(const std::shared_ptr<tracker_state>& where, F f) {
 } // namespace
 
 std::size_t tracker::count_topics() const {
-  return sum_of_shards(home_, [](const auto& x) { return x.count_topics(); });
+  return sum_of_shards(begin_read(), [](const auto& x) { return x.count_topics(); });
 }
 
 std::size_t tracker::count_presences() const {
-  return sum_of_shards(home_, [](const auto& x) { return x.count(); });
+  return sum_of_shards(begin_read(), [](const auto& x) { return x.count(); });
 }
 
 bool tracker::is_local(const pid& who) const {

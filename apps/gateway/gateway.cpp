@@ -581,6 +581,7 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   auto files = impl::read_files(options);
   if (!files) return std::move(files.error());
   make_handles_uncounted(t, node);
+  t = actors::access::for_own_reads(std::move(t));
   auto x = std::make_unique<impl>(std::move(options), t, std::move(node));
   auto& c = x->shared;
   x->use(std::move(*files));

@@ -1,5 +1,6 @@
 #include "phoenix/server.hpp"
 
+#include "actors/messages/access.hpp"
 #include "base/log_throttle.hpp"
 #include "phoenix/bridge.hpp"
 #include "phoenix/bridge_list.hpp"
@@ -39,7 +40,7 @@ class server::impl {
 public:
   impl(tracker t, const cluster_node& node, const phoenix_options& o, std::string cookie,
        server_events on)
-      : tracker_(std::move(t)),
+      : tracker_(actors::access::for_own_reads(std::move(t))),
         options_(o),
         cookie_(std::move(cookie)),
         on_(std::move(on)),

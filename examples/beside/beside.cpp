@@ -75,6 +75,8 @@ void run(const char* const* certificates) {
   value(a.shops.track(tea, "shops", "tea", {{"port", static_cast<std::int64_t>(port)}}));
 
   // Host b finds the presence, connects, and asks by a message of the application.
+  if (const auto ready = rollcall::wait_until_ready(b.shops); !ready)
+    throw std::runtime_error(rollcall::render(ready.error()));
   while (b.shops.count("shops") == 0) std::this_thread::sleep_for(10ms);
   const auto shops = b.shops.list("shops");
   const auto at = (*shops.begin()).meta()["port"].as_int().value_or(0);

@@ -5,7 +5,7 @@
 // dispatch that is no request goes to the known receivers. Both log a notice. Tracks work at once,
 // but no call overtakes a waiting call of its sender in its topic.
 //
-// Only the reads of `tracker` cannot wait:
+// Only the reads of `tracker` cannot wait. The first one logs `not_ready` if it comes too early:
 //
 //     if (auto done = rollcall::wait_until_ready(tracker); !done)
 //       return fail(rollcall::render(done.error()));

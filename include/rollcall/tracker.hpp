@@ -25,8 +25,8 @@
 // take place. Inside a handler they return `would_deadlock` at once. `async` never blocks, and
 // neither does a message (request.hpp), which is the better choice inside an actor.
 //
-// On a node that has just started, the reads lack the presences of its peers. Subscriptions,
-// dispatches, asks and queries by message wait for those: see ready.hpp.
+// On a node that has just started, the reads lack the presences of its peers, and the first one
+// logs `not_ready`. Subscriptions, dispatches, asks and queries by message wait: see ready.hpp.
 //
 // Errors: those of errc.hpp, in caf::error. All operations return `shutting_down` once
 // stop has been called.
@@ -405,6 +405,8 @@ private:
   friend struct actors::access;
   explicit tracker(std::shared_ptr<actors::tracker_state>);
 
+  /// Returns the state for a read, or null.
+  const actors::tracker_state* begin_read() const;
   shard_actor route(std::size_t shard) const;
   shard_actor route(std::string_view topic) const { return route(shard_of(topic)); }
   shard_actor route(const lease& x) const { return route(x.shard); }
@@ -427,6 +429,7 @@ private:
 
   std::shared_ptr<actors::tracker_state> home_;
   millis timeout_{5000};
+  bool expects_early_reads_ = false; ///< Only rollcall's own handles do.
 };
 
 /// Starts the shards in order, and waits for the `init` of each handler. Errors:
