@@ -95,14 +95,33 @@ void timer_queue::close() {
   changed_.notify_one();
 }
 
+/// A message keeps its receiver in memory, and the timer of a lease may be due only in a month.
+/// Complexity: O(n), so it is called only when the number of messages has doubled.
+void timer_queue::drop_messages_to_exited(std::unique_lock<std::mutex>& lock) {
+  {
+    const library_turn turn;
+    decltype(messages_) dropped;
+    for (auto next = messages_.begin(); next != messages_.end();)
+      if (const auto one = next++;
+          one->second.receiver->getf(caf::abstract_actor::is_terminated_flag))
+        dropped.insert(dropped.end(), messages_.extract(one));
+    fewest_messages_ = messages_.size();
+    lock.unlock();
+  }
+  lock.lock();
+}
+
 void timer_queue::serve() {
   const process_clock::ticker ticks;
   std::unique_lock lock{mutex_};
   while (!is_closed_) {
     process_clock::now();
     const auto now = clock::now();
+    fewest_messages_ = std::min(fewest_messages_, messages_.size());
     if (first_deadline(messages_) <= now) {
       fire_first(messages_, lock);
+    } else if (messages_.size() >= 2 * fewest_messages_ + min_growth) {
+      drop_messages_to_exited(lock);
     } else if (first_deadline(timeouts_) <= now) {
       fire_first(timeouts_, lock);
     } else {

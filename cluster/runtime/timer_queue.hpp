@@ -55,12 +55,18 @@ private:
   template <class Timer>
   std::optional<timer_id> add(std::map<timer_id, Timer>&, clock::duration delay, Timer);
 
+  void drop_messages_to_exited(std::unique_lock<std::mutex>&);
+
+  /// The smallest growth of `messages_` that is worth a search. An exited shard takes about 9 KB.
+  static constexpr std::size_t min_growth = 16;
+
   std::mutex mutex_;
   std::condition_variable changed_;
   std::map<timer_id, delayed_message> messages_;
   std::map<timer_id, request_timeout> timeouts_; ///< However many are due, messages go first.
   std::map<timer_id, std::function<void()>> cancel_in_caf_;
   std::uint64_t added_ = 0;
+  std::size_t fewest_messages_ = 0; ///< Since the last search for exited receivers.
   clock::time_point sleeps_until_;
   bool is_closed_ = false;
 };
