@@ -98,7 +98,7 @@ endif()
 
 # The reader of CAF's config. The preset `fuzz` builds the layers that need CAF only for this
 # target, and omits it if CAF is not found.
-if(TARGET rollcall)
+if(TARGET rollcall_actors)
   rollcall_fuzz(config LIBS rollcall_actors)
 elseif(ROLLCALL_FUZZ)
   find_package(OpenSSL QUIET)

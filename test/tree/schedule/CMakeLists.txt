@@ -43,6 +43,7 @@ endif()
 string(CONCAT full_directories "^(bench|examples|test/(actors/schedules|compat/(conformance|install|upgrade)"
                                "|system/(fuzz|host_process|hostile|keys|spawn)))(/|$)")
 set(full_tests)
+set(compiled)
 set(directories ${PROJECT_SOURCE_DIR})
 while(directories)
   list(POP_FRONT directories directory)
@@ -53,8 +54,28 @@ while(directories)
     get_directory_property(tests DIRECTORY ${directory} TESTS)
     list(APPEND full_tests ${tests})
   endif()
+  get_directory_property(targets DIRECTORY ${directory} BUILDSYSTEM_TARGETS)
+  foreach(target IN LISTS targets)
+    get_property(sources TARGET ${target} PROPERTY SOURCES)
+    foreach(source IN LISTS sources)
+      cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${directory})
+      string(APPEND compiled "${target} ${source}\n")
+    endforeach()
+  endforeach()
 endwhile()
 file(CONFIGURE OUTPUT full_tests.cmake CONTENT "set(full_tests ${full_tests})\n")
+
+# Only a build with all parts has all suites. The bridge to Phoenix is optional, since it needs Erlang.
+if(PROJECT_IS_TOP_LEVEL AND ROLLCALL_BUILD_TOOLS AND ROLLCALL_BUILD_EXAMPLES AND TARGET rollcall_gateway
+   AND NOT ROLLCALL_SANITIZE)
+  set(left_out)
+  if(NOT TARGET rollcall_phoenix)
+    list(APPEND left_out test/apps/phoenix/)
+  endif()
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/compiled.txt "${compiled}")
+  add_test(NAME sources_used COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sources-used ${PROJECT_BINARY_DIR}
+                                     ${CMAKE_CURRENT_BINARY_DIR}/compiled.txt ${left_out})
+endif()
 
 # CMake cannot set properties of tests in other directories, but CTest can.
 set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/full_tests.cmake
