@@ -288,7 +288,7 @@ constexpr option_row<node_settings> rows[] = {
      "file whose first line is the passphrase of the key",
      [](node_settings& x) -> option_value { return &x.passphrase_file; }, form::not_empty},
     {"insecure-plain-tcp", "insecure", "",
-     "allow plain TCP on non-loopback addresses: every host that can reach the port is trusted",
+     "allow plain TCP with other hosts and other users: whoever can reach the port is trusted",
      [](node_settings& x) -> option_value { return &x.cluster.insecure_plain_tcp; }},
     {"wait-for-name", "wait-for-name", "",
      "if another node uses this node's name, retry until the name is free instead of exiting",

@@ -2,22 +2,29 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cerrno>
 #include <csignal>
 #include <cstdint>
 #include <cstdio>
+#include <cstring>
 #include <fcntl.h>
+#include <format>
 #include <fstream>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sstream>
 #include <thread>
 #include <tuple>
 #include <unistd.h>
 
 #if defined(__linux__) && !defined(ROLLCALL_PORTABLE)
 #  define ROLLCALL_USE_LINUX_CALLS
+#  include <linux/inet_diag.h>
+#  include <linux/netlink.h>
+#  include <linux/sock_diag.h>
 #  include <sched.h>
 #  include <sys/eventfd.h>
 #endif
@@ -33,13 +40,15 @@ void set_socket_option(int fd, int level, int option, int value) noexcept {
 
 std::size_t cpus_of_host() noexcept { return std::max(1U, std::thread::hardware_concurrency()); }
 
+std::ifstream open_system_file(const std::string& path) {
+  std::ifstream file{path};
+  file.imbue(std::locale::classic()); // In the application's locale, a space may group digits.
+  return file;
+}
+
 /// Reads the files of cgroup v2 or v1. A group without a quota has "max" or -1 in them.
 std::optional<std::size_t> quota_of_group(const std::string& directory) {
-  const auto open = [&](const char* name) {
-    std::ifstream file{directory + name};
-    file.imbue(std::locale::classic()); // In the application's locale, a space may group digits.
-    return file;
-  };
+  const auto open = [&](const char* name) { return open_system_file(directory + name); };
   std::int64_t quota = 0;
   std::int64_t period = 0;
   if (!(open("/cpu.max") >> quota >> period)) {
@@ -68,6 +77,84 @@ void limit_retransmission_interval(int fd, int interval_s) noexcept {
 #  endif
   // Linux accepts 1 to 120 s, and gives up after about 15 such intervals.
   set_socket_option(fd, IPPROTO_TCP, option, 1000 * std::min(interval_s, 120));
+}
+
+/// One end of a TCP connection, in network byte order. An IPv4 address is mapped into IPv6.
+struct tcp_end {
+  std::array<std::uint32_t, 4> ip{};
+  std::uint16_t port = 0;
+
+  bool is_ipv4() const noexcept { return ip[0] == 0 && ip[1] == 0 && ip[2] == htonl(0xffff); }
+};
+
+std::optional<tcp_end> end_of(int fd, decltype(&::getsockname) get_name) noexcept {
+  sockaddr_in6 six{};
+  socklen_t size = sizeof six;
+  if (get_name(fd, reinterpret_cast<sockaddr*>(&six), &size) != 0) return std::nullopt;
+  if (six.sin6_family == AF_INET6)
+    return tcp_end{std::bit_cast<decltype(tcp_end::ip)>(six.sin6_addr), six.sin6_port};
+  sockaddr_in four{};
+  std::memcpy(&four, &six, sizeof four);
+  return tcp_end{{0, 0, htonl(0xffff), four.sin_addr.s_addr}, four.sin_port};
+}
+
+/// In a user namespace, all users without a mapping have one ID, which is usually that of `nobody`.
+bool may_be_unmapped(std::uint32_t user) {
+  std::uint32_t overflow = 65'534;
+  if (std::uint32_t set = 0; open_system_file("/proc/sys/kernel/overflowuid") >> set)
+    overflow = set;
+  if (user != overflow) return false;
+  auto map = open_system_file("/proc/self/uid_map");
+  if (!map) return ::access("/proc/self", F_OK) != 0; // The kernel may have no user namespaces.
+  std::uint32_t inside = 0, outside = 0, count = 0;
+  return !(map >> inside >> outside >> count) || count != UINT32_MAX;
+}
+
+/// A socket that no process has is listed without an inode, and often with the ID of root.
+socket_owner owner_of_socket(std::uint32_t user, std::uint64_t inode) {
+  if (inode == 0) return socket_owner::nobody;
+  if (user != ::geteuid()) return socket_owner::other_user;
+  if (!may_be_unmapped(user)) return socket_owner::own_user;
+  errno = EOVERFLOW;
+  return socket_owner::unknown;
+}
+
+/// Asks sock_diag(7) for the socket that is bound to `from` and connected to `to`.
+std::optional<inet_diag_msg> find_socket(const tcp_end& from, const tcp_end& to) noexcept {
+  const descriptor kernel{::socket(AF_NETLINK, SOCK_RAW | socket_flags, NETLINK_SOCK_DIAG)};
+  if (!kernel) return std::nullopt;
+  struct {
+    nlmsghdr head;
+    inet_diag_req_v2 body;
+  } request{};
+  request.head.nlmsg_len = sizeof request;
+  request.head.nlmsg_type = SOCK_DIAG_BY_FAMILY;
+  request.head.nlmsg_flags = NLM_F_REQUEST;
+  request.body.sdiag_family = AF_INET6; // Linux finds IPv4 sockets by their mapped addresses, too.
+  request.body.sdiag_protocol = IPPROTO_TCP;
+  request.body.idiag_states = ~0U;
+  auto& id = request.body.id;
+  id.idiag_sport = from.port;
+  id.idiag_dport = to.port;
+  std::ranges::copy(from.ip, id.idiag_src);
+  std::ranges::copy(to.ip, id.idiag_dst);
+  std::ranges::fill(id.idiag_cookie, INET_DIAG_NOCOOKIE);
+  struct {
+    nlmsghdr head;
+    inet_diag_msg body;
+  } response{};
+  // The response is there when `send` returns. Without a connection, it can name a listener.
+  if (::send(kernel.get(), &request, sizeof request, 0) < 0
+      || ::recv(kernel.get(), &response, sizeof response, 0) != ssize_t{sizeof response}
+      || response.head.nlmsg_type != SOCK_DIAG_BY_FAMILY || response.body.id.idiag_dport != to.port)
+    return std::nullopt;
+  return response.body;
+}
+
+/// Spells an address as /proc/net/tcp or /proc/net/tcp6 does.
+std::string in_proc(const tcp_end& x, bool as_ipv4) {
+  const auto prefix = as_ipv4 ? "" : std::format("{:08X}{:08X}{:08X}", x.ip[0], x.ip[1], x.ip[2]);
+  return std::format("{}{:08X}:{:04X}", prefix, x.ip[3], ntohs(x.port));
 }
 
 } // namespace
@@ -99,6 +186,41 @@ std::optional<bool> is_path_dead(int fd, std::chrono::milliseconds timeout) noex
 }
 
 short peer_closed_event() noexcept { return POLLRDHUP; }
+
+std::optional<std::uint32_t> comparable_user() noexcept { return ::geteuid(); }
+
+socket_owner owner_of_peer(int fd) {
+  const auto here = end_of(fd, ::getsockname), there = end_of(fd, ::getpeername);
+  if (!here || !there) return socket_owner::nobody; // The connection was reset.
+  // Emulators, sandboxes and small kernels lack sock_diag.
+  const auto found = find_socket(*there, *here);
+  return found ? owner_of_socket(found->idiag_uid, found->idiag_inode) : owner_of_peer_in_proc(fd);
+}
+
+socket_owner owner_of_peer_in_proc(int fd) {
+  const auto here = end_of(fd, ::getsockname), there = end_of(fd, ::getpeername);
+  if (!here || !there) return socket_owner::nobody;
+  for (const bool as_ipv4 : {true, false}) {
+    if (as_ipv4 && !there->is_ipv4()) continue;
+    const auto addresses = ": " + in_proc(*there, as_ipv4) + " " + in_proc(*here, as_ipv4) + " ";
+    auto table = open_system_file(as_ipv4 ? "/proc/self/net/tcp" : "/proc/self/net/tcp6");
+    if (!table) return socket_owner::unknown;
+    for (std::string line; std::getline(table, line);) {
+      const auto at = line.find(addresses);
+      if (at == line.npos) continue;
+      std::istringstream columns{line.substr(at + addresses.size())};
+      columns.imbue(std::locale::classic());
+      std::string state, queues, timer, retransmissions, probes;
+      std::uint32_t user = 0;
+      std::uint64_t inode = 0;
+      if (columns >> state >> queues >> timer >> retransmissions >> user >> probes >> inode)
+        return owner_of_socket(user, inode);
+    }
+  }
+  if (!end_of(fd, ::getpeername)) return socket_owner::nobody; // It was reset meanwhile.
+  errno = ENOENT;
+  return socket_owner::unknown;
+}
 
 std::size_t usable_cpus() {
   auto cpus = cpus_of_host();
@@ -158,6 +280,15 @@ bool stop_listening(int) noexcept { return false; }
 std::optional<bool> is_path_dead(int, std::chrono::milliseconds) noexcept { return std::nullopt; }
 
 short peer_closed_event() noexcept { return 0; }
+
+std::optional<std::uint32_t> comparable_user() noexcept { return std::nullopt; }
+
+socket_owner owner_of_peer(int fd) { return owner_of_peer_in_proc(fd); }
+
+socket_owner owner_of_peer_in_proc(int) {
+  errno = ENOSYS;
+  return socket_owner::unknown;
+}
 
 std::size_t usable_cpus() { return cpus_of_host(); }
 

@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -45,6 +46,21 @@ std::optional<bool> is_path_dead(int fd, std::chrono::milliseconds timeout) noex
 /// Returns the poll(2) event for "the peer has closed its end", which does not fire for unread
 /// data. Returns 0 if the system has no such event.
 short peer_closed_event() noexcept;
+
+/// The effective user ID of this process. Returns nullopt if the system has no call that names the
+/// owner of a TCP socket, so that there is nothing to compare it with.
+std::optional<std::uint32_t> comparable_user() noexcept;
+
+enum class socket_owner : std::uint8_t {
+  own_user,
+  other_user,
+  nobody,  ///< No process has the socket: it is closed, or has not been accepted yet.
+  unknown, ///< The socket is on another host, or the system does not say.
+};
+/// Looks up who has the other end of a TCP connection on this host. With `unknown`, errno is set.
+socket_owner owner_of_peer(int fd);
+/// The same from /proc alone. `owner_of_peer` falls back to it, since it reads all sockets.
+socket_owner owner_of_peer_in_proc(int fd);
 
 /// Returns how many CPUs this process may use, at least 1. On Linux, its affinity mask and its CPU
 /// quota limit that number.

@@ -265,7 +265,7 @@ int run_node(const node_options& o, const std::string& program, const companion&
     if (o.cluster.insecure_plain_tcp && !o.tls.any()) // reported before there are observers
       log_line(
           log_level::warning, "insecure",
-          {{"why", "--insecure allows plain TCP on non-loopback addresses, so every host that can "
+          {{"why", "--insecure allows plain TCP with other hosts and other users, so whoever can "
                    "reach the port is trusted: set --tls-cert, --tls-key and --tls-ca instead"}});
     static_cast<void>(tracker->observe([&](const tracker_event& e) { told.on_tracker(e); }));
     watch->report_to([&](const cluster_event& e) { told.on_cluster(e); });

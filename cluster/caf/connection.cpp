@@ -1,6 +1,7 @@
 #include "cluster/caf/connection.hpp"
 
 #include "base/platform.hpp"
+#include "cluster/caf/peer_user.hpp"
 #include "cluster/wire/packet.hpp"
 
 #include <cerrno>
@@ -281,6 +282,10 @@ admission::state admission::read_theirs() {
   const auto x = decode_preamble(std::string_view{in_}.substr(preamble_head_size));
   if (x.code != errc::none)
     return fail(errc::bad_frame, "its preamble cannot be read: check that it is a rollcall node");
+  if (x.value.users_differ && tls_ == nullptr) {
+    auto why = user_refusal("a relay reports that the peer runs as another user");
+    return fail(why.code, std::move(why.message));
+  }
   auto found = compare(ours_, x.value);
   self_ = found.self;
   // So that the peer sees the reason, too, and can report it.
@@ -288,6 +293,7 @@ admission::state admission::read_theirs() {
   if (found.self) return fail(errc::unreachable, "it is this node itself");
   if (found.problem) return fail(found.problem.code, std::move(found.problem.message));
   if (const auto named = check_name(x.value); named != state::done) return named;
+  if (const auto user = check_user(x.value); user != state::done) return user;
   connection_->state->belongs_to(x.value.node, x.value.caf_node, peer_,
                                  dialed_ ? ours_.via : x.value.via, dialed_);
   return state::done;
@@ -304,6 +310,22 @@ admission::state admission::check_name(const preamble& theirs) {
                   + holds
                   + ": issue a certificate with the node's name (as CN, DNS name or URI "
                     "rollcall:NAME), or allow any name on all nodes (tls-any-name)");
+}
+
+/// Checks that the peer runs as our user, if one of the two nodes demands that.
+admission::state admission::check_user(const preamble& theirs) {
+  // The peer enforces its own demand. We only anticipate its verdict, to report the reason.
+  const bool will_reject_us = theirs.own_user_only && ours_.user && theirs.user != ours_.user;
+  if (!ours_.own_user_only && !will_reject_us) return state::done;
+  auto peer = check_peer_user(connection_->fd, theirs.user);
+  if (peer.is_own) return state::done;
+  if (!peer.problem) {
+    fail(errc::unreachable, "the peer closed the connection during the handshake");
+    abandoned_ = true;
+    return state::failed;
+  }
+  static_cast<void>(send_ours()); // So that the peer can report the reason, too.
+  return fail(peer.problem.code, std::move(peer.problem.message));
 }
 
 std::string admission::waiting_for() const {

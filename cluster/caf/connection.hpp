@@ -151,6 +151,7 @@ private:
   state fail(errc, std::string);
   state step_tls();
   state check_name(const preamble& theirs);
+  state check_user(const preamble& theirs);
   state broken();
   state send_ours();
   state read_theirs();

@@ -89,7 +89,8 @@ dialer::outcome handshake(int fd, const dial_how& how, int cancel_fd) {
     }
     case admission::state::failed:
       if (by.self()) return {nullptr, true, {}};
-      return {nullptr, false, by.why(), false, by.has_responded()};
+      // A node hangs up after its preamble if it has a better connection to us.
+      return {nullptr, false, by.why(), by.is_abandoned() && by.has_responded(), by.has_responded()};
     case admission::state::pending:
       break;
     }

@@ -115,7 +115,12 @@ struct gate::core {
       : setup(std::move(x)),
         connections(setup.ours.node, setup.limits, setup.silence_timeout,
                     setup.greeting_timeout + setup.link_timeout),
-        passing(setup.passing, setup.summon) {}
+        passing(setup.passing, setup.summon,
+                {setup.ours, [this](const std::string& node, rollcall::problem why) {
+                   refuse(printable(node, 64), std::move(why));
+                 }}) {}
+  // The thread of the passages calls `refuse`, which uses members that are destroyed earlier.
+  ~core() { passing.close(); }
 
   gate_setup setup;
   platform::wakeup wake; ///< readable when there is something to do

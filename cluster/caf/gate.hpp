@@ -20,7 +20,7 @@
 //   - `close` stops accepting. Connections that CAF has not closed 5 s later are cut,
 //     so that no peer can delay the end of this node.
 //
-// Thread-safety: any thread. Callbacks run in the gate's thread.
+// Thread-safety: any thread. Callbacks run in the gate's thread, or in that of its passages.
 #pragma once
 
 #include "cluster/caf/connection.hpp"

@@ -4,6 +4,7 @@
 #include "base/platform.hpp"
 #include "cluster/caf/connection.hpp"
 #include "cluster/caf/openssl_use.hpp"
+#include "cluster/caf/peer_user.hpp"
 #include "cluster/runtime/process_clock.hpp"
 #include "cluster/wire/preamble.hpp"
 
@@ -65,6 +66,11 @@ struct passage_end {
   std::size_t taken = 0; ///< of `rest`
   bool ended = false;    ///< nothing more comes from there
   bool told = false;     ///< the other end knows that
+  // For the check of users:
+  bool is_loopback = false;
+  std::optional<peer_user> user; ///< from its first bytes on
+  bool own_user_only = false;
+  bool reads_refusals = false; ///< 1.0.0 would take a refusal for a connection of the relay itself
 };
 
 struct passage_pair {
@@ -85,10 +91,12 @@ struct passage_budget {
 };
 
 struct passages::core {
-  core(passage_limits x, summon f) : limits(x), call_for(std::move(f)) {}
+  core(passage_limits x, summon f, passage_guard g)
+      : limits(x), call_for(std::move(f)), guard(std::move(g)) {}
 
   const passage_limits limits;
   const summon call_for;
+  const passage_guard guard;
   std::optional<platform::wakeup> wake; ///< wakes the thread; there before it starts
 
   mutable std::mutex mutex; ///< guards what follows
@@ -113,6 +121,10 @@ struct passages::core {
   bool look_at_news(moment now);
   void begin(descriptor, mesh::relay_ticket, moment now);
   void connect_ends(passage_pair&, moment now);
+  void start_to_carry(passage_pair&, moment now);
+  void examine(passage_end&);
+  void check_users(passage_pair&) const;
+  static bool is_held(const passage_end& from, const passage_end& to);
   double& budget_of(const std::string& asker, moment now);
   void carry(passage_pair&, const short (&events)[2], moment now);
   bool read_from(passage_end&, passage_end& to, double& budget);
@@ -120,7 +132,8 @@ struct passages::core {
   void finish(moment now);
 };
 
-passages::passages(passage_limits x, summon f) : core_(std::make_unique<core>(x, std::move(f))) {}
+passages::passages(passage_limits x, summon f, passage_guard guard)
+    : core_(std::make_unique<core>(x, std::move(f), std::move(guard))) {}
 
 passages::~passages() { close(); }
 
@@ -197,9 +210,7 @@ void passages::core::begin(descriptor fd, mesh::relay_ticket t, moment now) {
     for (auto& x : all) {
       if (x.number != t.waiting || x.over) continue;
       x.ends[1].fd = std::move(fd);
-      x.carries = true;
-      ++opened;
-      x.until = now + limits.silence;
+      start_to_carry(x, now);
       break;
     }
     return; // or the asker has gone, and the connection is closed
@@ -252,9 +263,51 @@ void passages::core::connect_ends(passage_pair& x, moment now) {
   if (x.over) return;
   set_nodelay(far.fd.get());
   platform::enable_tcp_keepalive(far.fd.get(), limits.link_silence);
+  start_to_carry(x, now);
+}
+
+void passages::core::start_to_carry(passage_pair& x, moment now) {
+  for (auto& end : x.ends) end.is_loopback = has_loopback_peer(end.fd.get());
   x.carries = true;
   ++opened;
   x.until = now + limits.silence;
+}
+
+/// Looks at the first bytes of an end, which stay in its socket.
+void passages::core::examine(passage_end& x) {
+  const auto n = ::recv(x.fd.get(), block.data(), preamble_head_size + max_preamble_body, MSG_PEEK);
+  if (n < 0 && would_block()) return;
+  const auto theirs = first_preamble({block.data(), n > 0 ? static_cast<std::size_t>(n) : 0});
+  x.user = check_peer_user(x.fd.get(), theirs ? theirs->user : std::nullopt);
+  // On loopback, a node's preamble arrives in one piece. If it does not, assume the default.
+  x.own_user_only = theirs ? theirs->own_user_only : x.user->is_own;
+  x.reads_refusals = theirs && theirs->user;
+}
+
+/// Ends the passage if it would bring another user to a node that links only with its own.
+void passages::core::check_users(passage_pair& x) const {
+  if (!guard.ours.own_user_only && std::ranges::none_of(x.ends, &passage_end::own_user_only))
+    return;
+  for (const std::size_t i : {0u, 1u}) {
+    const auto& user = x.ends[i].user;
+    if (!user || user->is_own) continue;
+    x.over = true;
+    if (!user->problem) continue;
+    guard.refused(i == 0 ? x.asker : x.node, user->problem);
+    if (user->problem.code != errc::not_loopback) return;
+    auto refusal = guard.ours;
+    refusal.users_differ = true;
+    const auto text = encode(refusal);
+    for (const auto& end : x.ends)
+      if (end.reads_refusals) ::send(end.fd.get(), text.data(), text.size(), MSG_NOSIGNAL);
+    return;
+  }
+}
+
+/// The bytes of another user wait until the receiver has said whether it accepts that. A node that
+/// gets no bytes speaks first (gate.cpp), and one beyond loopback has no such demand.
+bool passages::core::is_held(const passage_end& from, const passage_end& to) {
+  return from.user && !from.user->is_own && to.is_loopback && !to.user;
 }
 
 double& passages::core::budget_of(const std::string& asker, moment now) {
@@ -299,6 +352,12 @@ bool passages::core::read_from(passage_end& from, passage_end& to, double& budge
 
 void passages::core::carry(passage_pair& x, const short (&events)[2], moment now) {
   auto& budget = budget_of(x.asker, now);
+  if (guard.ours.user) {
+    for (const std::size_t i : {0u, 1u})
+      if (!x.ends[i].user && (events[i] & (POLLIN | POLLHUP)) != 0) examine(x.ends[i]);
+    check_users(x);
+    if (x.over) return;
+  }
   for (const std::size_t i : {0u, 1u}) {
     auto& from = x.ends[i];
     auto& to = x.ends[1 - i];
@@ -306,8 +365,9 @@ void passages::core::carry(passage_pair& x, const short (&events)[2], moment now
     if (events[i] != 0) x.until = now + limits.silence;
     if (!from.rest.empty() && (events[1 - i] & POLLOUT) != 0 && !write_rest(from, to))
       x.over = true;
-    if (from.rest.empty() && !from.ended && budget > 0 && (events[i] & (POLLIN | POLLHUP)) != 0
-        && !read_from(from, to, budget))
+    const bool is_cleared = !guard.ours.user || (from.user && !is_held(from, to));
+    if (is_cleared && from.rest.empty() && !from.ended && budget > 0
+        && (events[i] & (POLLIN | POLLHUP)) != 0 && !read_from(from, to, budget))
       x.over = true;
     if (from.ended && from.rest.empty() && !std::exchange(from.told, true))
       static_cast<void>(::shutdown(to.fd.get(), SHUT_WR));
@@ -346,7 +406,7 @@ void passages::core::run() {
         const auto& from = x.ends[i];
         const auto& to = x.ends[1 - i];
         int events = 0;
-        if (may_read && !from.ended && from.rest.empty()) events |= POLLIN;
+        if (may_read && !from.ended && from.rest.empty() && !is_held(from, to)) events |= POLLIN;
         if (!to.rest.empty() || (x.connecting && i == 1)) events |= POLLOUT;
         // The asker may give up while the far end is not there yet.
         if (!x.carries && i == 0) events |= platform::peer_closed_event();

@@ -3,10 +3,13 @@
 //     auto x = p.open("a", "b", where_b_is);   // x.ticket: for a
 //     p.enter(fd, ticket);                     // a has connected, and greeted with it
 //
-// Each passage joins two connections and copies bytes between them. It reads none of them: the two
-// ends perform their handshakes with each other. One thread of its own serves all passages, so that
-// no transfer delays the gate or our own links. It has no more than one block of bytes in memory
-// for each direction, and reads on when the other end has taken them.
+// Each passage joins two connections and copies bytes between them. The two ends perform their
+// handshakes with each other. One thread of its own serves all passages, so that no transfer delays
+// the gate or our own links. It has no more than one block of bytes in memory for each direction,
+// and reads on when the other end has taken them.
+//
+// Without TLS, each end sees only the relay's socket, and so cannot check the user of the other end
+// (peer_user.hpp). The relay does that, if it or one of the ends links only with its own user.
 //
 // Limits: passages in all and for each node that asks, their bytes per second, the time until a
 // ticket is used, and the time without a byte.
@@ -17,6 +20,7 @@
 #include "cluster/mesh/address.hpp"
 #include "cluster/mesh/failure_times.hpp"
 #include "cluster/mesh/relay_tickets.hpp"
+#include "cluster/wire/preamble.hpp"
 #include "rollcall/options.hpp"
 
 #include <chrono>
@@ -46,13 +50,20 @@ struct passage_counts {
   std::uint64_t bytes = 0;
 };
 
+/// What a relay needs to check the users of the two ends.
+struct passage_guard {
+  preamble ours{}; ///< Without a `user`, nothing is checked.
+  /// Is called in the thread of the passages, with the node at the end that is not ours.
+  std::function<void(const std::string& node, problem)> refused{};
+};
+
 class passages {
 public:
   /// Asks that node to connect to us, with this ticket. Called in the thread of the passages.
   using summon =
       std::function<void(const std::string& node, const std::string& asker, std::string ticket)>;
 
-  passages(passage_limits, summon);
+  passages(passage_limits, summon, passage_guard = {});
   ~passages(); ///< closes
   passages(const passages&) = delete;
   passages& operator=(const passages&) = delete;

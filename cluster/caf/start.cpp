@@ -1,5 +1,6 @@
 #include "cluster/caf/start.hpp"
 
+#include "base/platform.hpp"
 #include "cluster/caf/endpoint.hpp"
 #include "cluster/caf/gate.hpp"
 #include "cluster/caf/middleman.hpp"
@@ -95,10 +96,18 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   how.loopback_only = !config.identity.any() && !config.insecure_plain_tcp;
   how.ours = {compat::caf_release(), to_string(system.node()), config.node_name, config.inc,
               basp_version()};
+  if (tls == nullptr && provider == nullptr) {
+    how.ours.user = platform::comparable_user();
+    how.ours.own_user_only = how.ours.user && !config.insecure_plain_tcp;
+    if (!how.ours.user && !config.insecure_plain_tcp)
+      setup.warnings.emplace_back(
+          "this system does not name the owner of a socket, so every user of the host can join the "
+          "cluster: set TLS certificate, key and CA, unless all of them are trusted");
+  }
   if (config.insecure_plain_tcp && !config.identity.any())
     setup.warnings.push_back(
-        "plain TCP is allowed on non-loopback addresses: any host that can reach the port can read "
-        "and change everything, and stop this node; set TLS certificate, key and CA instead");
+        "plain TCP is allowed on non-loopback addresses: any host or user that can reach the port "
+        "can read and change everything, and stop this node; set TLS certificate, key and CA instead");
   const auto weak = std::make_shared<caf::weak_actor_ptr>(); // set before the gate opens
   gate_setup entry;
   entry.tls = tls;

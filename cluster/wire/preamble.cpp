@@ -23,6 +23,9 @@ enum : std::uint64_t {
   key_life = 4,
   key_basp = 5,
   key_via = 6,
+  key_user = 7,
+  key_own_user_only = 8, // a flag: the field is empty
+  key_users_differ = 9,  // a flag
 };
 
 } // namespace
@@ -39,6 +42,9 @@ std::string encode(const preamble& x) {
   w.field(key_life, life);
   w.field(key_basp, x.basp);
   if (!x.via.empty()) w.field(key_via, cut(x.via));
+  if (x.user) w.field(key_user, std::uint64_t{*x.user});
+  if (x.own_user_only) w.field(key_own_user_only, std::string_view{});
+  if (x.users_differ) w.field(key_users_differ, std::string_view{});
   std::string out{magic};
   out.push_back(static_cast<char>(version));
   out.push_back(static_cast<char>(version_min));
@@ -84,6 +90,9 @@ decoded_preamble decode_preamble(std::string_view body) {
     if (tag == key_node) result.value.node = text(field);
     if (tag == key_basp) result.value.basp = field.varint();
     if (tag == key_via) result.value.via = text(field);
+    if (tag == key_user) result.value.user = static_cast<std::uint32_t>(field.varint(UINT32_MAX));
+    if (tag == key_own_user_only) result.value.own_user_only = true;
+    if (tag == key_users_differ) result.value.users_differ = true;
     if (tag != key_life) continue;
     result.value.life = field.incarnation();
     life = field.ok();
@@ -93,6 +102,15 @@ decoded_preamble decode_preamble(std::string_view body) {
   else
     result.value = {};
   return result;
+}
+
+std::optional<preamble> first_preamble(std::string_view bytes) {
+  if (bytes.size() < preamble_head_size) return std::nullopt;
+  const auto head = read_preamble_head(bytes);
+  if (head.problem || bytes.size() < preamble_head_size + head.body) return std::nullopt;
+  auto x = decode_preamble(bytes.substr(preamble_head_size, head.body));
+  if (x.code != errc::none) return std::nullopt;
+  return std::move(x.value);
 }
 
 preamble_check compare(const preamble& ours, const preamble& theirs) {

@@ -17,6 +17,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -29,6 +30,11 @@ struct preamble {
   incarnation life;
   std::uint64_t basp = 0; ///< version of CAF's protocol, which must be equal
   std::string via{};      ///< the node that passes on this connection; empty: none does
+  /// Without TLS: the user ID of the process. It only explains a refusal, and never admits anybody.
+  std::optional<std::uint32_t> user{};
+  bool own_user_only = false; ///< The node links only with processes of its own user.
+  /// From a relay, instead of the far end's preamble: the two ends have different users.
+  bool users_differ = false;
 
   friend bool operator==(const preamble&, const preamble&) = default;
 };
@@ -53,6 +59,9 @@ struct decoded_preamble {
   preamble value;
 };
 decoded_preamble decode_preamble(std::string_view body);
+
+/// Returns the preamble at the start of `bytes`, if all of it is there.
+std::optional<preamble> first_preamble(std::string_view bytes);
 
 /// Checks whether CAF can use a connection between the two. Errors: version_mismatch, or
 /// unreachable if their ids are equal. `self`: the peer is this node in this life.

@@ -10,9 +10,9 @@
 // be a host name: each of its addresses is tried, and the name is looked up again at
 // least every 30 s. Nodes are known by name; each node of a cluster has its own.
 //
-// Plain TCP is accepted on loopback only. Beyond it, use TLS (set in the config before
-// the actor system starts, see config.hpp), or set `insecure_plain_tcp` in networks where
-// every host that can connect is trusted.
+// Plain TCP is accepted only on loopback, and on Linux only with processes of the same user.
+// For other peers, use TLS (set in the config before the actor system starts, see config.hpp),
+// or set `insecure_plain_tcp` where every host and user that can connect is trusted.
 //
 // The endpoint is an actor. If it ends before `stop` (it is killed, or has a bug), it is
 // restarted on the same port, and a `warning` reports it. After more than three restarts

@@ -52,7 +52,7 @@ struct cluster_options {
   std::string advertise{};            ///< the address that others dial; empty: `listen`
   std::vector<std::string> seeds{};   ///< HOST:PORT of any other nodes
   bool tls = false;                   ///< use the certificates that config.hpp was given
-  bool insecure_plain_tcp = false;    ///< allow plain TCP beyond loopback
+  bool insecure_plain_tcp = false;    ///< allow plain TCP with other hosts and users
   remote_actors reachable = remote_actors::handed_out; ///< actors that peers may send to
   link_limits limits{};
   /// If another node has our name: try again until it is free, instead of ending

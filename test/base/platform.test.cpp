@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sched.h>
@@ -30,6 +31,54 @@ void check_descriptor_flags(int fd) {
 }
 
 } // namespace
+
+TEST_CASE("a peer's socket has an owner only while a process has it") {
+  using platform::socket_owner;
+  const auto owner = GENERATE(&platform::owner_of_peer, &platform::owner_of_peer_in_proc);
+  // The last client has an IPv6 socket, and the server an IPv4 one.
+  const auto [listen_ip, dial_ip] = GENERATE(table<const char*, const char*>(
+      {{"127.0.0.1", "127.0.0.1"}, {"::1", "::1"}, {"127.0.0.1", "::ffff:127.0.0.1"}}));
+  CAPTURE(dial_ip);
+  const auto resolve = [](const char* ip, const std::string& port) {
+    addrinfo hints{};
+    hints.ai_flags = AI_NUMERICHOST;
+    addrinfo* found = nullptr;
+    REQUIRE(::getaddrinfo(ip, port.c_str(), &hints, &found) == 0);
+    return std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)>{found, &::freeaddrinfo};
+  };
+  const auto any_port = resolve(listen_ip, "0");
+  const auto listener = platform::open_socket(any_port->ai_family, 0);
+  if (::bind(listener.get(), any_port->ai_addr, any_port->ai_addrlen) != 0) {
+    REQUIRE(any_port->ai_family == AF_INET6); // This machine has no IPv6.
+    return;
+  }
+  REQUIRE(::listen(listener.get(), 1) == 0);
+  sockaddr_in6 bound{}; // Both families have the port in the same place.
+  socklen_t size = sizeof bound;
+  REQUIRE(::getsockname(listener.get(), reinterpret_cast<sockaddr*>(&bound), &size) == 0);
+  const auto target = resolve(dial_ip, std::to_string(ntohs(bound.sin6_port)));
+  const auto client = platform::open_socket(target->ai_family, 0);
+  if (!client && target->ai_family == AF_INET6) return;
+  static_cast<void>(::connect(client.get(), target->ai_addr, target->ai_addrlen));
+  REQUIRE(polls_readable(listener.get(), 60'000));
+  if (!platform::comparable_user()) {
+    CHECK(owner(client.get()) == socket_owner::unknown);
+    return;
+  }
+  CHECK(owner(client.get()) == socket_owner::nobody);
+
+  sockaddr_storage from{};
+  size = sizeof from;
+  auto server = platform::accept_connection(listener.get(), from, size);
+  CHECK(owner(client.get()) == socket_owner::own_user);
+  CHECK(owner(server.get()) == socket_owner::own_user);
+
+  const linger reset{GENERATE(0, 1), 0};
+  REQUIRE(::setsockopt(server.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset) == 0);
+  server.close();
+  REQUIRE(polls_readable(client.get(), 60'000));
+  CHECK(owner(client.get()) == socket_owner::nobody);
+}
 
 TEST_CASE("every descriptor is non-blocking and closed on exec") {
   const auto listener = platform::open_socket(AF_INET, 0);

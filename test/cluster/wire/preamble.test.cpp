@@ -28,6 +28,16 @@ TEST_CASE("a preamble is read as it was written") {
   CHECK(encode(large).size() <= preamble_head_size + max_preamble_body);
 }
 
+TEST_CASE("a preamble carries the user, the demand for that user, and a relay's refusal") {
+  auto x = ours;
+  x.user = GENERATE(0U, 65'534U, 0xffff'fffeU);
+  x.own_user_only = GENERATE(false, true);
+  x.users_differ = GENERATE(false, true);
+  const auto bytes = encode(x);
+  CHECK(first_preamble(bytes + "and more") == x);
+  for (std::size_t n = 0; n < bytes.size(); ++n) CHECK_FALSE(first_preamble(bytes.substr(0, n)));
+}
+
 TEST_CASE("a preamble of a later version is read, and its new fields are skipped") {
   auto bytes = encode(ours);
   writer w{bytes};

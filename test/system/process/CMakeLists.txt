@@ -15,6 +15,11 @@ set_tests_properties(demo demo_without_http PROPERTIES LABELS process TIMEOUT 30
 
 # What operators use: health, metrics, and commands to a running node.
 add_test(NAME on_call COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/on-call $<TARGET_FILE:rollcall_program>)
+if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND NOT ROLLCALL_PORTABLE)
+  add_test(NAME other_user COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/other-user $<TARGET_FILE:rollcall_program>
+                                   ${PROJECT_SOURCE_DIR}/script/certs)
+  set_tests_properties(other_user PROPERTIES LABELS process TIMEOUT 600 SKIP_RETURN_CODE 77)
+endif()
 # The image and the composition in packaging/container.
 add_test(NAME container COMMAND ${PROJECT_SOURCE_DIR}/packaging/container/try --short $<TARGET_FILE:rollcall_program>)
 set_tests_properties(on_call container PROPERTIES LABELS process TIMEOUT 600)

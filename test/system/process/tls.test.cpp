@@ -34,7 +34,7 @@ TEST_CASE("beyond loopback a node needs TLS or --insecure") {
   node insecure(
       {.name = "a", .listen = "0.0.0.0:0", .more = {"--advertise", "127.0.0.1:9", "--insecure"}});
   CHECK(eventually([&] {
-    return insecure.log().find("allows plain TCP on non-loopback addresses") != std::string::npos;
+    return insecure.log().find("allows plain TCP with other hosts") != std::string::npos;
   }));
 }
 
