@@ -8,7 +8,6 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,12 +23,15 @@ user_file read_user_file(const std::string& path, std::size_t most);
 /// Removes the byte order mark, which Windows programs write before UTF-8.
 std::string_view without_mark(std::string_view) noexcept;
 
-/// Returns the text of a PEM file without indentation. Returns nothing if OpenSSL would skip a part
-/// that may be data, such as a revocation list whose BEGIN line is damaged.
-std::optional<std::string> checked_pem(std::string_view file);
-/// The error for such a file, without its subject.
-inline constexpr const char* not_pem = "is not valid PEM: it must be UTF-8 text with whole blocks, "
-                                       "real line breaks, and # before each "
-                                       "comment (convert other forms with openssl)";
+struct pem_text {
+  std::string text; ///< It has as many lines as the file.
+  std::string why;  ///< The error, without its subject: "is not valid PEM: line 3 ...". Else empty.
+};
+/// Returns the text of a PEM file without indentation and comments. Rejects the file if OpenSSL
+/// would skip a part that may be data, such as a revocation list whose BEGIN line is damaged.
+pem_text checked_pem(std::string_view file);
+/// Returns such an error for the block of `text` at which OpenSSL has failed, with `unread` bytes
+/// left.
+std::string damaged_pem_block(std::string_view text, std::size_t unread);
 
 } // namespace rollcall

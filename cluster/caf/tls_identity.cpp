@@ -72,9 +72,9 @@ pem_file::pem_file(const char* what, std::string path) : what_(what), path_(std:
                + " file is set: TLS needs a certificate, a key and a CA, so set all three or none");
   auto file = read_user_file(path_, most_pem_bytes);
   if (!file.why.empty()) refuse_tls("cannot read " + named(what_, path_) + ": " + file.why);
-  auto text = checked_pem(file.bytes);
-  if (!text) refuse_tls(named(what_, path_) + " " + not_pem);
-  text_ = *std::move(text);
+  auto pem = checked_pem(file.bytes);
+  if (!pem.why.empty()) refuse_tls(named(what_, path_) + " " + pem.why);
+  text_ = std::move(pem.text);
 }
 
 bio_ptr pem_file::open() const {
@@ -83,12 +83,12 @@ bio_ptr pem_file::open() const {
   return bio;
 }
 
-void pem_file::check_end() const {
+void pem_file::check_end(BIO& from) const {
   // OpenSSL reports the end of the file as an error, too.
   const auto error = ERR_peek_last_error();
   ERR_clear_error();
   if (ERR_GET_LIB(error) != ERR_LIB_PEM || ERR_GET_REASON(error) != PEM_R_NO_START_LINE)
-    refuse_tls(named(what_, path_) + " " + not_pem);
+    refuse_tls(named(what_, path_) + " " + damaged_pem_block(text_, BIO_ctrl_pending(&from)));
   if (const auto label = unknown_pem_label(text_))
     refuse_tls(named(what_, path_) + " has a block of the unknown type \"" + printable(*label, 64)
                + "\": convert it to CERTIFICATE or X509 CRL, or remove it");
@@ -109,6 +109,9 @@ key_ptr read_key(const std::string& path, const std::string& passphrase) {
   key_ptr key{PEM_read_bio_PrivateKey(file.open().get(), nullptr, give_passphrase, &question)};
   ERR_clear_error();
   if (key) return key;
+  if (question.asked && passphrase.contains('\0'))
+    refuse_tls("the passphrase of " + named("key", path)
+               + " has a NUL byte: save it as UTF-8, not as UTF-16");
   if (question.asked && passphrase.empty())
     refuse_tls(
         named("key", path)

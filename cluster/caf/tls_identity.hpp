@@ -51,12 +51,12 @@ public:
     const auto bio = open();
     const auto no_passphrase = [](char*, int, int, void*) { return -1; }; // else OpenSSL prompts
     while (auto* x = read(bio.get(), nullptr, no_passphrase, nullptr)) take(x);
-    check_end();
+    check_end(*bio);
   }
   bio_ptr open() const;
 
 private:
-  void check_end() const;
+  void check_end(BIO&) const;
   const char* what_;
   std::string path_, text_;
 };

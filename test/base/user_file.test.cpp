@@ -27,28 +27,51 @@ TEST_CASE("user_file: a file is read whole, or refused with the reason") {
 
 TEST_CASE("user_file: PEM may be indented, and may have comments and what tools print") {
   const std::string block = "-----BEGIN A-----\nAAAA\n-----END A-----\n";
-  CHECK(checked_pem("\xef\xbb\xbf  -----BEGIN A-----\r\n\tAAAA \r\n  -----END A-----") == block);
-  CHECK(checked_pem("# -----BEGIN A-----\n#" + std::string(64, 'A') + "\n" + block) == block);
+  CHECK(checked_pem("\xef\xbb\xbf  -----BEGIN A-----\r\n\tAAAA \r\n  -----END A-----").text
+        == block);
+  CHECK(checked_pem("# -----BEGIN A-----\n#" + std::string(64, 'A') + "\n" + block).text
+        == "\n\n" + block);
+  for (const auto* end : {"\x1a", "\x1a\r\n"}) CHECK(checked_pem(block + end).text == block);
+  CHECK(checked_pem(block.substr(0, block.size() - 1) + "\x1a").text == block);
   const std::string prose =
       GENERATE("Validity", "4096", "Bag Attributes", "subject=CN = a",
+               "========================================",
                "pin-sha256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
                "URI:http://example.org/pki/Certificates/Production/ExampleRootAuthority2027.crl");
-  CHECK(checked_pem(prose + "\n" + block + prose) == prose + "\n" + block + prose + "\n");
+  CHECK(checked_pem(prose + "\n" + block + prose).text == prose + "\n" + block + prose + "\n");
 }
 
 TEST_CASE("user_file: PEM is rejected if OpenSSL would skip data in it") {
   const std::string begin = "-----BEGIN A-----\n", end = "-----END A-----\n";
   const std::string data = "MIHBMGkCAQEwCgYIKoZIzj0EAwIwDjEMMAoGA1UEAwwDdHdvFw0yNzAxMDEwMTAw\n";
   const auto first = begin + data + end;
-  REQUIRE(checked_pem(first + first));
-  for (const std::string& second :
-       {data, "  " + data, begin + data, data + end, begin + first, "#" + first, "> " + first,
-        "\xef\xbb\xbf" + first, std::string{"-----BEGIN A----- AAAA -----END A-----"},
-        std::string{R"("-----BEGIN A-----\nAAAA\n-----END A-----\n")"},
-        std::string{"# old\r-----BEGIN A-----\rAAAA\r-----END A-----\r"},
-        std::string{"\x30\x82\x01\x0a"}, R"({"crl":")" + data.substr(0, 64) + R"("})",
-        R"(# ca\n-----BEGIN A-----\n)" + data.substr(0, 64) + R"(\n-----END A-----)"}) {
+  REQUIRE(checked_pem(first + first).why == "");
+  const std::pair<std::string, const char*> forms[] = {
+      {data, "line 4 has base64 outside a block"},
+      {"# a comment\n\n  " + data, "line 6 has base64 outside a block"},
+      {begin + data, "line 4 begins a block that has no END line"},
+      {data + end, "line 4 has base64 outside a block"},
+      {end, "line 4 ends a block that has not begun"},
+      {begin + first, "line 5 begins a block inside another one"},
+      {begin + end + first, "line 4 begins an empty block"},
+      {"text\n" + begin + " \n" + end, "line 5 begins an empty block"},
+      {"#" + first, "line 5 has base64 outside a block"},
+      {"> " + first, "line 4 must have nothing but"},
+      {"\xef\xbb\xbf" + first, "line 4 begins with a byte order mark"},
+      {"-----BEGIN A----- AAAA -----END A-----", "line 4 must have nothing but"},
+      {R"("-----BEGIN A-----\nAAAA\n-----END A-----\n")", "line 4 has \\n instead of line breaks"},
+      {"# old\r-----BEGIN A-----\rAAAA\r-----END A-----\r", "line 4 has a carriage return"},
+      {"\x30\x82\x01\x0a", "line 4 has a control character"},
+      {"\x1a" + first, "line 4 has a control character"},
+      {std::string{"\xff\xfe-\0-\0-\0", 8}, "line 4 has a NUL byte"},
+      {R"({"crl":")" + data.substr(0, 64) + R"("})", "line 4 has base64 outside a block"},
+      {R"(# ca\n-----BEGIN A-----\n)" + data.substr(0, 64) + R"(\n-----END A-----)",
+       "line 4 has a whole block in a comment"},
+  };
+  for (const auto& [second, error] : forms) {
     INFO(second);
-    CHECK_FALSE(checked_pem(first + second));
+    const auto pem = checked_pem(first + second);
+    CHECK(pem.text == "");
+    CHECK(pem.why.starts_with(std::string{"is not valid PEM: "} + error));
   }
 }

@@ -259,14 +259,17 @@ std::string signing_keys::add_key(std::string only, std::shared_ptr<EVP_PKEY> ke
 }
 
 std::string signing_keys::add_pem(std::string_view given) {
-  const auto damaged = [] { return std::string{"it "} + not_pem; };
-  const auto text = checked_pem(given);
-  if (!text) return damaged();
+  const auto pem = checked_pem(given);
+  if (!pem.why.empty()) return "it " + pem.why;
   const std::unique_ptr<BIO, decltype(&BIO_free_all)> in{
-      BIO_new_mem_buf(text->data(), static_cast<int>(text->size())), BIO_free_all};
+      BIO_new_mem_buf(pem.text.data(), static_cast<int>(pem.text.size())), BIO_free_all};
+  if (!in) throw std::bad_alloc{};
+  const auto damaged = [&] {
+    return "it " + damaged_pem_block(pem.text, BIO_ctrl_pending(in.get()));
+  };
   x509_ptr before{nullptr, X509_free}; // the certificate before this one
   pem_block block;
-  while (in && read_block(in.get(), block)) {
+  while (read_block(in.get(), block)) {
     const auto* from = bytes_of(block.bytes);
     const auto size = static_cast<long>(block.bytes.size());
     std::shared_ptr<EVP_PKEY> key;

@@ -16,7 +16,9 @@
 #include <cerrno>
 #include <chrono>
 #include <future>
+#include <new>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <optional>
 #include <thread>
@@ -237,12 +239,23 @@ private:
 std::string trust_ca_file(boost::asio::ssl::context& tls, const std::string& path) {
   const auto file = read_user_file(path, max_ca_file_bytes);
   if (!file.why.empty()) return "cannot read it: " + file.why;
-  const auto text = checked_pem(file.bytes);
-  if (!text) return std::string{"it "} + not_pem;
-  boost::system::error_code error;
-  if (!text->empty()) tls.add_certificate_authority(boost::asio::buffer(*text), error);
+  const auto pem = checked_pem(file.bytes);
+  if (!pem.why.empty()) return "it " + pem.why;
+  // Asio's own function stops at a damaged block without an error, and so loses the CAs after it.
+  const std::unique_ptr<BIO, decltype(&BIO_free_all)> in{
+      BIO_new_mem_buf(pem.text.data(), static_cast<int>(pem.text.size())), BIO_free_all};
+  if (!in) throw std::bad_alloc{};
+  const auto no_passphrase = [](char*, int, int, void*) { return -1; }; // else OpenSSL prompts
+  bool has_any = false;
+  while (auto* ca = PEM_read_bio_X509(in.get(), nullptr, no_passphrase, nullptr)) {
+    has_any |= X509_STORE_add_cert(SSL_CTX_get_cert_store(tls.native_handle()), ca) == 1;
+    X509_free(ca);
+  }
+  const auto error = ERR_peek_last_error(); // The end of the file is an error, too.
   ERR_clear_error();
-  if (!text->empty() && !error) return {};
+  if (ERR_GET_LIB(error) != ERR_LIB_PEM || ERR_GET_REASON(error) != PEM_R_NO_START_LINE)
+    return "it " + damaged_pem_block(pem.text, BIO_ctrl_pending(in.get()));
+  if (has_any) return {};
   return "it holds no certificate: give the CA's certificate in PEM form";
 }
 

@@ -115,7 +115,7 @@ TEST_CASE("the passphrase is the first line of its file, however that was saved"
     CHECK(tls_context::load(x).problem.message == "");
   }
   CHECK(given(std::string("\xff\xfex\0y\0", 6)) == "");
-  CHECK(mentions(refused(x), "does not decrypt it"));
+  CHECK(mentions(refused(x), "has a NUL byte: save it as UTF-8"));
   for (const std::string text : {"", "\n", "\ncorréct horse\n", "\xef\xbb\xbf"})
     CHECK(mentions(given(text), "its first line has to be the passphrase"));
 }

@@ -185,7 +185,7 @@ test("a public key must be PEM, which may be indented", () => {
   const check = text => explain(key.token({ sub: "ada" }), ["--jwt-key-file", file(text), "--jwt-audience", "app"])
   assert.equal(check("key: |\n  " + pem.replaceAll("\n", "\n  ")).status, 0)
   for (const text of [pem.replaceAll("\n", " "), JSON.stringify(pem), pem.replace(/^-.*\n/gm, ""), "# " + pem])
-    assert.match(check(text).stderr, /is not valid PEM: it must be/, text)
+    assert.match(check(text).stderr, /is not valid PEM: line [12] /, text)
 })
 
 test("token --explain prints what the manual shows, or why a token is rejected", () => {
