@@ -15,8 +15,19 @@ endif()
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_PACKAGE_SECTION libs)
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/rollcall_bundle.cmake)
+
+# CPack's own shlibs files would also offer the private libraries of the tools to other packages.
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/debian/shlibs
+     CONTENT "librollcall ${rollcall_soversion} librollcall${rollcall_soversion} (= ${PROJECT_VERSION})\n")
+set(CPACK_DEBIAN_RUNTIME_PACKAGE_CONTROL_EXTRA ${PROJECT_BINARY_DIR}/debian/shlibs)
+# dpkg-shlibdeps does not know the libstdc++ of a compiler that is no Debian package.
+set(libstdcxx_release 16)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  string(REGEX MATCH "^[0-9]+" libstdcxx_release ${CMAKE_CXX_COMPILER_VERSION})
+endif()
+set(CPACK_DEBIAN_RUNTIME_PACKAGE_DEPENDS "libstdc++6 (>= ${libstdcxx_release})")
 
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_NAME librollcall${rollcall_soversion})
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME librollcall-dev)
