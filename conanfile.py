@@ -34,7 +34,7 @@ class Rollcall(ConanFile):  # type: ignore[misc]  # Conan has no type annotation
         # No two versions of CAF are binary compatible, and its options change its headers.
         self.requires("caf/[>=1.1 <2 || 0.17.6]", package_id_mode="full_package_mode", **public)
         self.requires("fmt/[>=9 <13]", **public)
-        self.requires("openssl/[>=3 <4]", **public)
+        self.requires("openssl/[>=3 <5]", **public)
         self.requires("xxhash/[>=0.8 <1]", libs=False, visible=False)
 
     def validate(self: ConanFile) -> None:
