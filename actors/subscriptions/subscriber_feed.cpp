@@ -12,7 +12,7 @@ namespace rollcall::actors {
 subscriber_feed::subscriber_feed(caf::local_actor& self, std::uint32_t shard, const limits& limits,
                                  subscription_table& subscriptions, long_copies& copies,
                                  std::function<void()> on_acks)
-    : self_(&self),
+    : sender_(self),
       shard_(shard),
       limits_(limits),
       subscriptions_(subscriptions),
@@ -51,8 +51,7 @@ bool subscriber_feed::settle(std::uint64_t subscription) {
   lock.unlock();
   if (state == subscription_claim::status::confirmed && to->held && !to->is_follower()) {
     if (const auto receiver = cluster::held_actor::of(to->who))
-      for (auto& [number, message] : *to->held)
-        compat::numbered_request(self_, receiver, number, std::move(message));
+      for (auto& [number, message] : *to->held) sender_.send(receiver, number, std::move(message));
     to->held.reset();
   }
   return state != subscription_claim::status::cancelled;
@@ -197,11 +196,11 @@ void subscriber_feed::send(subscriber& to, std::optional<std::size_t> bytes, Mes
     to.held->emplace_back(sent_, caf::make_message(std::move(message)));
   } else if (order_ != nullptr && order_->must_wait(to.who.id()) && !to.is_paced()) {
     auto later = [this, receiver, number = sent_, x = std::move(message)]() mutable {
-      compat::numbered_request(self_, receiver, number, std::move(x));
+      sender_.send(receiver, number, std::move(x));
     };
     order_->hold_diff(to.who.id(), std::move(later), bytes.value_or(0));
   } else {
-    compat::numbered_request(self_, receiver, sent_, std::move(message));
+    sender_.send(receiver, sent_, std::move(message));
   }
 }
 

@@ -12,6 +12,7 @@
 // Thread-safety: none, except for `collect_ack`.
 #pragma once
 
+#include "actors/messages/request_sender.hpp"
 #include "actors/subscriptions/long_copies.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
 #include "cluster/runtime/library_turn.hpp"
@@ -124,7 +125,7 @@ private:
   template <class Message>
   void send(subscriber&, std::optional<std::size_t> bytes, Message);
 
-  caf::local_actor* self_;
+  request_sender sender_;
   std::uint32_t shard_;
   const limits& limits_;
   subscription_table& subscriptions_;

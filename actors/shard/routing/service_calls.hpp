@@ -10,7 +10,8 @@ namespace rollcall::actors {
 /// An `ask_any_msg` that says how to choose the key -> ask_reply.
 struct service_ask : ask_any_msg {
   detail::service_choice how = detail::service_choice::any;
-  std::string key{}; ///< The key, or the ID.
+  std::string key{};      ///< The key, or the ID.
+  bool is_request = true; ///< Otherwise its sender learns of no error, and cannot try again.
 };
 
 /// Replies once the asks that this actor has got so far have ended.

@@ -241,20 +241,25 @@ TEST_CASE("open requests have a limit, and only the asked node can end one", "[k
   claim_star star;
   std::map<cluster::ask_status, std::size_t> results;
   cluster::asks requests{star.nodes.at("a"), 1};
-  // Each actor in turn takes half of the places that are left.
+  // Each actor in turn takes half of the places that its topic has left.
   for (std::uint64_t actor = 1; actor <= 20; ++actor) {
     const auto key = std::to_string(actor);
     star.step("b", cluster::op_track{"t", key, actor, meta{}.bytes()});
     star.step("b", cluster::op_sync{1s, {}});
-    const auto room = requests.room();
+    const auto room = requests.room("t");
     while (requests.open({"t", key, 1s}, [&](auto status, const auto&) { ++results[status]; })) {
     }
-    CHECK(requests.room() == room / 2);
+    CHECK(requests.room("t") == room / 2);
   }
+  CHECK(requests.room("other") == cluster::asks::max_open / 4);
+  requests.reserve("other", 10);
+  CHECK(requests.room("other") == cluster::asks::max_open / 4 - 10);
+  requests.release("other", 10);
   requests.finish(1, "c", cluster::ask_status::answered);
   requests.expire(1s);
   CHECK(results[cluster::ask_status::too_many] == 20);
-  CHECK(results[cluster::ask_status::timed_out] == cluster::asks::max_open);
+  CHECK(results[cluster::ask_status::timed_out] == cluster::asks::max_open / 2);
+  CHECK(requests.memory_bytes() == 0);
   CHECK_FALSE(requests.wake_at());
 }
 
@@ -268,8 +273,24 @@ TEST_CASE("a hung actor leaves room for the peers' requests to other actors", "[
   };
   while (opens("hung")) {
   }
-  CHECK(requests.size() == cluster::asks::max_open / 2);
+  CHECK(requests.size() == cluster::asks::max_open / 4);
   CHECK(opens("fine"));
+}
+
+TEST_CASE("a request that names its actor reaches no other actor of the key", "[keys]") {
+  claim_star star;
+  for (const std::uint64_t actor : {1U, 2U})
+    star.step("a", cluster::op_track{"t", "k", actor, meta{}.bytes()});
+  const cluster::asks requests{star.nodes.at("a"), 1};
+  const auto receiver_for = [&](std::uint64_t actor) {
+    return requests.find({.topic = "t",
+                          .key = "k",
+                          .is_from_peer = true,
+                          .number = cluster::number_with_actor(7, actor)});
+  };
+  CHECK(receiver_for(1).value().first == 1);
+  CHECK(receiver_for(2).value().first == 2);
+  CHECK_FALSE(receiver_for(3));
 }
 
 TEST_CASE("await_answers waits only for the requests that the actor has got before", "[keys]") {

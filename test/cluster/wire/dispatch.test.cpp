@@ -57,3 +57,24 @@ TEST_CASE("wire: a key message has fixed bytes, and a truncated one is rejected"
     CHECK_FALSE(decode_key_message(bytes.substr(0, size)));
   CHECK_FALSE(decode_key_message("\3" + bytes.substr(1)));
 }
+
+TEST_CASE("wire: the number of a request may name its actor", "[wire]") {
+  CHECK(number_with_actor(7, 0x100003) == 0x8000'1800'0000'0007);
+  for (const auto number : {std::uint64_t{0}, short_number_mask, 0xab'ffff'ffff'fffeUL}) {
+    const auto named = number_with_actor(number, 5);
+    CHECK((may_be_for(named, 5) && !may_be_for(named, 6) && may_be_for(number, 6)));
+    CHECK(number_without_actor(named, number) == number);
+    CHECK(number_without_actor(named, number + 1000) == number);
+    CHECK(number_without_actor(number, 1) == number);
+  }
+}
+
+TEST_CASE("wire: the last served request is a response to no request", "[wire]") {
+  using namespace std::string_view_literals;
+  const auto bytes = encode(last_served{{1, 2}, 3});
+  CHECK(bytes == "\2\0\12\12\1\2\0\0\0\0\0\0\0\3\0"sv);
+  auto response = decode_key_message(bytes).value();
+  CHECK(last_served_in(response).value().number == 3);
+  response.topic.remove_suffix(1);
+  CHECK_FALSE(last_served_in(response));
+}

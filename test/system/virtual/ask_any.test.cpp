@@ -88,22 +88,19 @@ TEST_CASE("ask_any starves neither a steady worker nor those that come and go") 
   CHECK(steady_jobs <= 48);
 }
 
-TEST_CASE("ask_any alternates between nodes, and gives each key one turn in a round") {
+TEST_CASE("at rest, ask_any gives each key on each node one turn in a round") {
   workers pool{GENERATE(1U, 2U, 3U)};
   pool.start("abc");
   for (const auto& [node, count] : {std::pair{'a', 4}, {'b', 8}, {'c', 8}})
     for (int i = 0; i < count; ++i) pool.hire(node, node + std::to_string(i));
   std::set<std::string> keys;
-  std::string nodes;
-  for (int i = 0; i < 20; ++i) nodes += keys.insert(pool.ask()).first->front();
-  CAPTURE(nodes);
+  for (int i = 0; i < 20; ++i) keys.insert(pool.ask());
   CHECK(keys.size() == 20);
-  CHECK((std::ranges::adjacent_find(nodes) == nodes.end()));
 
   for (const char node : {'a', 'b', 'c'}) pool.hire(node, "everywhere");
   std::map<std::string, int> jobs;
-  for (int i = 0; i < 2 * 21; ++i) ++jobs[pool.ask()];
-  for (const auto& [key, count] : jobs) CHECK(count == 2);
+  for (int i = 0; i < 2 * 23; ++i) ++jobs[pool.ask()];
+  for (const auto& [key, count] : jobs) CHECK(count == (key == "everywhere" ? 6 : 2));
 }
 
 } // namespace

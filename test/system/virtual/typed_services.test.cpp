@@ -380,13 +380,13 @@ TEST_CASE_METHOD(fleet, "service: a hung actor leaves room for the others, and k
   const auto& hung = hire("a", {"b", 0ms, mood::hung});
   hire("a", {"a", 0ms});
   const auto to_hung = workers.by_key(on("a"), "b");
-  for (std::size_t i = 1; i <= cluster::asks::max_open / 2; ++i) {
+  for (std::size_t i = 1; i <= cluster::asks::max_open / 4; ++i) {
     compat::anon_send(to_hung, std::uint64_t{0});
     if (i % 1024 == 0) net.advance(0ms);
   }
   CHECK(has(ask("a", to_hung), "not_delivered"));
   CHECK(has(ask("a", workers.sticky(on("a"), "user-1")), "not_delivered"));
-  CHECK(hung.jobs == cluster::asks::max_open / 2);
+  CHECK(hung.jobs == cluster::asks::max_open / 4);
   CHECK(ask("a", workers.by_key(on("a"), "a")) == "a");
   for (int i = 0; i < 4; ++i) CHECK(ask("a", workers.any(on("a"))) == "a");
 }

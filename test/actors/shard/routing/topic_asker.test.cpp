@@ -81,7 +81,7 @@ TEST_CASE_METHOD(worker_pool,
 
 TEST_CASE_METHOD(worker_pool,
                  "ask_all: a topic over the limit is rejected before anybody is asked") {
-  std::vector<std::string> more(rollcall::cluster::asks::max_open);
+  std::vector<std::string> more(rollcall::cluster::asks::max_open / 2);
   for (std::size_t i = 0; i < more.size(); ++i) more[i] = std::to_string(i);
   REQUIRE(jobs.track_many(hire("a"), "workers", more));
   CHECK(code(jobs.ask_all<std::string>("workers", job)) == errc::not_delivered);
@@ -104,4 +104,32 @@ TEST_CASE("ask_all: other messages get a turn between its batches") {
   busy = nullptr;
   CHECK(all.get().value().replies.size() == 20);
   CHECK(heard.get().at(5) == "other");
+}
+
+TEST_CASE("service: an overloaded shard serves the jobs that were sent without a request") {
+  using job_actor = rollcall::compat::typed_actor<caf::result<void>(std::string)>;
+  std::atomic<bool> is_slow{true};
+  std::atomic<std::size_t> rejected{0};
+  notes done;
+  test_system system;
+  const auto jobs = system.started({}, scripted_handler({.diff = [&](const auto&, const auto&) {
+                                     if (is_slow) std::this_thread::sleep_for(50ms);
+                                   }}));
+  const auto worker = system.get().spawn(
+      [&done] { return caf::behavior{[&done](const std::string& job) { done.add(job); }}; });
+  system.adopt(worker);
+  REQUIRE(jobs.track(worker, "workers", "w"));
+  const auto any = rollcall::service<job_actor>{"workers"}.any(jobs);
+  std::size_t sent = 0;
+  CHECK(eventually([&] {
+    ++sent;
+    rollcall::compat::anon_send(any, std::string{"job"});
+    static_cast<void>(jobs.async(rollcall::update_msg{worker.address(), "workers", "w", {}},
+                                 [&](const auto& reply) {
+                                   if (code(reply) == errc::limit_reached) ++rejected;
+                                 }));
+    return rejected > 20;
+  }));
+  is_slow = false;
+  CHECK(eventually([&] { return done.count("job") == sent; }));
 }

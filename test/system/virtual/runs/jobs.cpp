@@ -40,7 +40,11 @@ public:
         run_.await([&] { return sent.has_result; }, 1s, "a job is slow");
         return sent.workers;
       };
+      // A worker that has failed gets its turns again after at most 32 rounds.
       std::set<std::string> in_turn;
+      for (std::size_t i = 0; i < 34 * (nodes.size() + 1) && in_turn.size() < nodes.size(); ++i)
+        in_turn.merge(workers_of(false));
+      in_turn.clear();
       for (std::size_t i = 0; i < nodes.size(); ++i) in_turn.merge(workers_of(false));
       run_.require(in_turn.size() == nodes.size(), "at rest, the workers do not take turns");
       run_.require(workers_of(true) == in_turn, "at rest, ask_all has missed a worker");
