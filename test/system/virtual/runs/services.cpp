@@ -1,6 +1,6 @@
 // Workers of a typed service reply later, hang, and retire in deploys. The callers and the workers
-// keep the records: each request gets one result, no job runs twice, and a retired worker has lost
-// none.
+// keep the records: each request gets one result, no job runs twice, a retired worker has lost
+// none, and one node's jobs for an ID neither overlap nor overtake each other.
 #include "cluster/runtime/caf_actors.hpp"
 #include "test/system/virtual/runs/run.hpp"
 
@@ -22,7 +22,8 @@ public:
 
   void act(process& home) override {
     for (auto count = 1 + random_.below(12); count != 0; --count) {
-      submit(home, any_handle(home));
+      random_.chance(0.4) ? submit_for(home, std::to_string(random_.below(3)))
+                          : submit(home, any_handle(home));
       if (random_.chance(0.2)) run_.net().advance(random_.pick({0ms, 1ms, 20ms}));
       if (random_.chance(0.15)) replace_worker();
     }
@@ -34,6 +35,9 @@ public:
       run_.require(one.failure != errc::not_delivered || one.worker == nullptr,
                    "an undelivered job of a service has run");
     }
+    // After outcome_unknown, a job may still run at any time.
+    for (const auto& [earlier, what] : disorder_)
+      run_.require(earlier->results == 0 || earlier->failure != errc::none, what);
     for (const auto& one : workers_)
       run_.require(!one.retires || one.has_retired || one.home->has_ended, "retire has not ended");
     for (auto& one : workers_)
@@ -71,9 +75,12 @@ private:
     const services::worker* worker = nullptr;
     int results = 0;
     errc failure = errc::none;
+    bool is_done = false;
+    const std::vector<const job*>* lane =
+        nullptr; ///< Its node's jobs for its ID, as they were sent.
   };
   struct open_job {
-    const job* what;
+    job* what;
     caf::typed_response_promise<std::string> promise;
   };
 
@@ -93,6 +100,7 @@ private:
     return {[=, this, &me](std::uint64_t number) -> caf::result<std::string> {
               auto& got = jobs_.at(number);
               run_.require(std::exchange(got.worker, &me) == nullptr, "a job has run twice");
+              note_order(got);
               run_.require(!me.has_retired, "a worker has got a job after it has retired");
               listing.set(pool_.topic(), me.key, {{"job", static_cast<std::int64_t>(number)}});
               if (!me.hangs)
@@ -101,14 +109,30 @@ private:
               return open->back().promise;
             },
             [open, &me](caf::tick_atom) {
+              open->front().what->is_done = true;
               open->front().promise.deliver(me.key);
               open->pop_front();
             },
             [=](caf::close_atom) { listing.retire(retired); }};
   }
 
-  void hire(process& home, bool hangs) {
-    auto& me = workers_.emplace_back(worker{&home, "w" + std::to_string(workers_.size()), hangs});
+  /// A worker has just got that job.
+  void note_order(const job& got) {
+    if (got.lane == nullptr) return;
+    bool is_earlier = true;
+    for (const auto* const other : *got.lane) {
+      if (other == &got) is_earlier = false;
+      if (other == &got || other->worker == nullptr) continue;
+      if (!is_earlier)
+        disorder_.emplace_back(&got, "a job of an ID has overtaken an earlier one");
+      else if (!other->is_done && other->worker != got.worker)
+        disorder_.emplace_back(other, "two workers have had jobs of one ID at once");
+    }
+  }
+
+  void hire(process& home, bool hangs, std::string key = {}) {
+    if (key.empty()) key = "w" + std::to_string(workers_.size());
+    auto& me = workers_.emplace_back(worker{&home, std::move(key), hangs});
     const auto job_time = random_.pick({0ms, 5ms, 100ms});
     me.handle = home.system.spawn(
         [this, &me, job_time](worker_actor::pointer self) { return serve(self, me, job_time); });
@@ -125,16 +149,21 @@ private:
     auto& home = *old.home;
     if (home.has_ended || home.is_paused || home.is_draining) return;
     if (&*std::ranges::find(workers_, &home, &worker::home) != &old) retire(old);
-    hire(home, false);
+    auto& other = *workers_[random_.below(workers_.size())].home;
+    const bool moves = !other.has_ended && !other.is_paused && !other.is_draining;
+    hire(moves ? other : home, false, random_.chance(0.5) ? old.key : "");
   }
 
   job_actor any_handle(const process& home) {
     if (random_.chance(0.5)) return pool_.any(home.lobby);
-    if (random_.chance(0.5)) return pool_.sticky(home.lobby, std::to_string(random_.below(20)));
     return pool_.by_key(home.lobby, workers_[random_.below(workers_.size())].key);
   }
 
-  const job& submit(process& home, const job_actor& to) {
+  const job& submit_for(process& home, const std::string& id) {
+    return submit(home, pool_.sticky(home.lobby, id), &lanes_[{&home, id}]);
+  }
+
+  const job& submit(process& home, const job_actor& to, std::vector<const job*>* lane = nullptr) {
     const std::uint64_t number = jobs_.size();
     auto& sent = jobs_.emplace_back(job{&home, run_.net().now()});
     const auto replied = [this, &sent](const std::string& key) {
@@ -149,7 +178,9 @@ private:
       run_.require(!run_.is_calm() || sent.failure == errc::not_delivered,
                    "a job of a service is lost: " + render(why));
     };
-    home.system.spawn([=](caf::event_based_actor* self) {
+    home.system.spawn([=, &sent](caf::event_based_actor* self) {
+      if (lane != nullptr) lane->push_back(&sent);
+      sent.lane = lane;
       send_request(self, to, number, caf::infinite).then(replied, failed);
     });
     return sent;
@@ -158,6 +189,9 @@ private:
   const service<job_actor> pool_{"service", limit};
   std::deque<worker> workers_;
   std::deque<job> jobs_;
+  std::map<std::pair<const process*, std::string>, std::vector<const job*>> lanes_;
+  /// Each is a failure if its job succeeds.
+  std::vector<std::pair<const job*, const char*>> disorder_;
 };
 
 const bool has_services = add_workload<services>("services");
