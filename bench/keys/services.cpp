@@ -1,15 +1,18 @@
 // Measures typed services: the CPU time of a request beside that of an ask, the jobs that fail when
-// a worker or a node has a fault, and the CPU time of workers that retire at once.
+// a worker or a node has a fault, the wait of jobs, and the CPU time of workers that retire at
+// once.
 //
-//     rollcall_service_bench
+//     rollcall_service_bench [virtual | hung]    only the exact figures, or only the last one
 #include "cluster/runtime/caf_actors.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <ctime>
 #include <deque>
+#include <random>
 #include <rollcall/rollcall.hpp>
 #include <rollcall/testing.hpp>
 #include <thread>
@@ -149,16 +152,166 @@ void count_failures(std::string_view fault, millis first_job_time) {
   fmt::print("{}: {} of 1000 jobs fail\n", fault, failed);
 }
 
-} // namespace
+/// Three virtual nodes with the tracker "fleet". The node "a" calls.
+struct virtual_fleet {
+  virtual_fleet() { net.advance(8s); }
 
-int main() {
+  tracker on(const std::string& node) { return *find_tracker(net.system(node), "fleet"); }
+  /// `serve` gets the actor and a job.
+  template <class Serve>
+  void hire(const std::string& node, const std::string& topic, const std::string& key,
+            Serve serve) {
+    const auto one = net.system(node).spawn([=, this](caf::event_based_actor* self) {
+      own_presence{self, on(node)}.set(topic, key);
+      const auto open = std::make_shared<std::deque<caf::response_promise>>();
+      return caf::behavior{[=](std::int32_t job) -> caf::result<std::int32_t> {
+                             open->push_back(self->make_response_promise());
+                             serve(self, job);
+                             return caf::delegated<std::int32_t>{};
+                           },
+                           [open](caf::tick_atom) {
+                             open->front().deliver(std::int32_t{0});
+                             open->pop_front();
+                           },
+                           [open](caf::close_atom) {
+                             open->front().deliver(caf::make_error(caf::sec::runtime_error));
+                             open->pop_front();
+                           }};
+    });
+    net.system(node).registry().put(one.id(), one);
+  }
+  static void reply_after(caf::event_based_actor* self, millis time) {
+    compat::delayed_send(self, caf::actor{self}, time, caf::tick_atom_v);
+  }
+  void submit(const job_actor& to, std::int32_t job) {
+    net.system("a").spawn([=, this](caf::event_based_actor* self) {
+      send_request(self, to, job, caf::infinite)
+          .then([this](std::int32_t /*reply*/) { ++results; },
+                [this](const caf::error& /*why*/) { ++results, ++failures; });
+    });
+  }
+  void submit_and_wait(const job_actor& to) {
+    const auto before = results;
+    submit(to, 0);
+    if (!net.run_until([&] { return results != before; })) give_up(errc::timed_out);
+  }
+
+  int results = 0;
+  int failures = 0;
+  testing::cluster net{1, 3, [](caf::actor_system& system, const cluster_options& options) {
+                         system.spawn<tracker_impl>(tracker_options{.name = "fleet"},
+                                                    system.spawn<node_impl>(options));
+                       }};
+};
+
+/// Each job follows the result of the one before. A worker that crashes returns under its key.
+void count_serial_failures(std::string_view fault) {
+  std::function<void(caf::event_based_actor*, std::int32_t)> broken;
+  virtual_fleet all;
+  broken = [&](caf::event_based_actor* self, std::int32_t /*job*/) {
+    if (fault == "fails") compat::send(self, caf::actor{self}, caf::close_atom_v);
+    if (fault != "crashes") return;
+    self->quit();
+    all.hire("c", "workers", "c", broken);
+  };
+  all.hire("c", "workers", "c", broken);
+  for (const auto* node : {"a", "b"})
+    all.hire(node, "workers", node,
+             [](auto* self, std::int32_t /*job*/) { virtual_fleet::reply_after(self, 20ms); });
+  all.net.advance(1s);
+  for (int job = 0; job < 900; ++job)
+    all.submit_and_wait(service<job_actor>{"workers", 2s}.any(all.on("a")));
+  fmt::print("one at a time, a worker {}: {} of 900 jobs fail\n", fault, all.failures);
+}
+
+/// Eight workers get 64 jobs each second, of 100 ms on average. Both times are exponential.
+void measure_wait() {
+  struct job {
+    millis sent;
+    millis length;
+  };
+  constexpr std::int32_t count = 4000;
+  std::vector<job> jobs;
+  std::array<millis, 8> busy_until{};
+  millis waited{0};
+  virtual_fleet all;
+  for (std::size_t i = 0; i < busy_until.size(); ++i)
+    all.hire(i < 4 ? "b" : "c", "workers", std::to_string(i), [&, i](auto* self, std::int32_t n) {
+      const auto& got = jobs[static_cast<std::size_t>(n)];
+      const auto began = std::max(all.net.now(), busy_until[i]);
+      waited += began - got.sent;
+      busy_until[i] = began + got.length;
+      virtual_fleet::reply_after(self, busy_until[i] - all.net.now());
+    });
+  all.net.advance(1s);
+  std::mt19937 dice{1}; // NOLINT(cert-msc32-c,cert-msc51-cpp): each run must have the same jobs
+  const auto draw = [&](double mean) {
+    return millis{std::lround(-mean * std::log((static_cast<double>(dice()) + 1) / 0x1p32))};
+  };
+  for (std::int32_t n = 0; n < count; ++n) {
+    jobs.push_back({all.net.now(), draw(100)});
+    all.submit(service<job_actor>{"workers"}.any(all.on("a")), n);
+    all.net.advance(draw(1000. / 64));
+  }
+  all.net.advance(10s);
+  fmt::print("at 80% load: {:.1f} ms of waiting for each job\n",
+             static_cast<double>(waited.count()) / count);
+}
+
+/// The hung workers have as many open requests as they can get. Virtual time lets none expire.
+void measure_hung_workers() {
+  int taken = 0;
+  virtual_fleet all;
+  for (int i = 0; i < 1000; ++i) {
+    all.hire("a", "hung", std::to_string(i),
+             [&](auto* /*self*/, std::int32_t /*job*/) { ++taken; });
+    all.hire("a", "healthy", std::to_string(i), [](auto* self, std::int32_t /*job*/) {
+      compat::send(self, caf::actor{self}, caf::tick_atom_v);
+    });
+  }
+  all.net.advance(1s);
+  const auto hung = service<job_actor>{"hung"}.any(all.on("a"));
+  for (int sent = 0; taken == sent; all.net.advance(0ms))
+    for (int i = 0; i < 100; ++i, ++sent) compat::anon_send(hung, std::int32_t{0});
+  const auto time_requests = [&](const job_actor& to) {
+    return 1e6 / 20 * cpu_seconds_of([&] {
+             for (int i = 0; i < 20; ++i) {
+               all.submit(to, 0);
+               all.net.advance(0ms);
+             }
+           });
+  };
+  const auto healthy = service<job_actor>{"healthy"}.any(all.on("a"));
+  const auto [ours, base] =
+      compare([&] { return time_requests(hung); }, [&] { return time_requests(healthy); });
+  fmt::print("1000 hung workers against healthy ones: {:.2f} us against {:.2f} us, ratio {:.2f}\n",
+             ours, base, ours / base);
+}
+
+void measure_cpu_time() {
   measure_requests(4);
   measure_requests(10'000);
   const auto [many, few] = compare([] { return local_pool{10'000}.retire_all(); },
                                    [] { return local_pool{1000}.retire_all(); });
   fmt::print("10000 workers retire against 1000: {:.1f} ms against {:.1f} ms, ratio {:.2f}\n",
              many * 1e3, few * 1e3, many / few);
+}
+
+void measure_in_virtual_time() {
   count_failures("hung node", 30ms);
   count_failures("hung worker", 24h);
   count_failures("slow worker", 300ms);
+  for (const auto* fault : {"fails", "hangs", "crashes"}) count_serial_failures(fault);
+  measure_wait();
+}
+
+} // namespace
+
+int main(int argc, char** argv) {
+  const std::string_view only = argc > 1 ? argv[1] : "";
+  if (argc > 2 || (!only.empty() && only != "virtual" && only != "hung"))
+    return fmt::print(stderr, "usage: rollcall_service_bench [virtual | hung]\n"), 2;
+  if (only.empty()) measure_cpu_time();
+  if (only != "hung") measure_in_virtual_time();
+  if (only != "virtual") measure_hung_workers();
 }
