@@ -33,7 +33,7 @@ bool found_no_handler(caf::mailbox_element& response) {
 }
 
 void report_missing_handler(const tracker_state& home, const subscriber& who) {
-  if (who.is_follower())
+  if (who.claim->follower)
     return who.claim->follower->fail(
         make_error(errc::not_delivered, "the follower's behavior has no handler for diff_msg: "
                                         "handle it in every behavior, or call follow later"));

@@ -2,6 +2,7 @@
 
 #include "actors/callbacks/notices.hpp"
 #include "actors/messages/clock.hpp"
+#include "actors/subscriptions/diff_callback.hpp"
 #include "cluster/runtime/wake_batch.hpp"
 
 #include <utility>
@@ -34,7 +35,10 @@ void shard_subscribers::add(const add_subscription& call, const caf::actor_addr&
   const auto& [held, request, claim] = call;
   if (const auto requester = claim->requester.actor; !claim->follower && requester != 0)
     followers_batch_.end_for(requester); // The router sends its reply.
-  feed_.add({claim->key, who, request.what, request.text, request.first_and_last, {}, {}, claim});
+  subscriber one{claim->key, who, request.what, request.text, request.first_and_last,
+                 {},         {},  claim};
+  one.is_diff_callback = takes_only_diffs(request.who);
+  feed_.add(std::move(one));
 }
 
 bool shard_subscribers::activate(std::uint64_t subscription) {

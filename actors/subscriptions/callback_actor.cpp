@@ -3,6 +3,7 @@
 #include "actors/messages/early_caller.hpp"
 #include "actors/callbacks/notices.hpp"
 #include "actors/callbacks/callback_workers.hpp"
+#include "actors/subscriptions/diff_callback.hpp"
 #include "actors/subscriptions/observers.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
 #include "cluster/runtime/end_reason.hpp"
@@ -20,12 +21,15 @@ struct callbacks {
   std::string tracker;
 };
 
-class callback_actor : public cluster::on_own_threads<caf::event_based_actor>, public early_caller {
+class callback_actor : public cluster::on_own_threads<caf::event_based_actor>,
+                       public early_caller,
+                       public diff_callback {
 public:
   callback_actor(caf::actor_config& cfg, std::weak_ptr<callback_workers> home, std::uint64_t key,
                  std::shared_ptr<callback_queue> queue, const callbacks& what)
       : on_own_threads(cfg),
         early_caller{!what.subscription.state}, // The diffs add the presences of the peers.
+        diff_callback{!what.subscription.state},
         home_(std::move(home)),
         key_(key),
         queue_(std::move(queue)),
@@ -42,7 +46,9 @@ public:
         },
         [this](const diff_msg& x) {
           return run([what = what_, x] {
-            if (what->subscription.diff) what->subscription.diff(x.shard, *x.changes);
+            // The changes that it has missed may have cancelled out.
+            if (what->subscription.diff && !x.changes->empty())
+              what->subscription.diff(x.shard, *x.changes);
           });
         },
         [this](const event_msg& x) {

@@ -142,6 +142,22 @@ void follower_group::flush(host& out) {
   close();
 }
 
+// -- diff callbacks -------------------------------------------------------------------
+
+void follower_group::add_diff_callback(subscriber& who) {
+  has_diff_callbacks_ = true;
+  who.group = this;
+  who.missed_from = missed_.mark(1);
+  started_.emplace(member_key(who), &who);
+}
+
+void follower_group::release(subscriber& who, host& out) {
+  const auto changes = std::make_shared<const diff>(missed_.since(who.missed_from));
+  missed_.release(std::exchange(who.missed_from, 0));
+  who.cursor = log_.end();
+  if (!changes->empty()) out.send(who, changes, 0);
+}
+
 // -- turns ----------------------------------------------------------------------------
 
 void follower_group::add_in_turn(subscriber& who) {

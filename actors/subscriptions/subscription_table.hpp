@@ -113,7 +113,10 @@ struct subscriber {
   std::uint64_t missed_from = 0;       ///< Its position in `missed_changes`, while it is behind.
   std::shared_ptr<void> unread_copy{}; ///< See `shared_copies::hand_out`.
 
-  bool is_follower() const noexcept { return claim && claim->follower; }
+  /// It is a `diff` callback without a `state` callback: a follower that gets no first diff.
+  bool is_diff_callback = false;
+
+  bool is_follower() const noexcept { return is_diff_callback || (claim && claim->follower); }
   bool is_paced() const noexcept { return claim && claim->interval > millis{0}; }
   /// Returns the interval of its group, which is its own, rounded up to a coarse scale.
   millis interval() const noexcept;
@@ -136,6 +139,7 @@ public:
   bool has_followers() const noexcept { return followers_ != 0; }
   /// The group of that follower's selector and interval, which the caller creates and destroys.
   std::shared_ptr<follower_group>& group_of(const subscriber& x) {
+    if (x.is_diff_callback) return entry_of(x).diff_callbacks;
     return x.is_paced() ? entry_of(x).paced[x.interval()] : entry_of(x).followers;
   }
 
@@ -153,6 +157,7 @@ private:
   struct group {
     std::map<std::uint64_t, subscriber*> subscribers; // by id, without the followers
     std::shared_ptr<follower_group> followers;
+    std::shared_ptr<follower_group> diff_callbacks;
     std::map<millis, std::shared_ptr<follower_group>> paced; ///< The key is the interval.
     std::size_t size = 0; ///< Counts all subscriptions of this selector.
   };
@@ -193,6 +198,7 @@ void subscription_table::route(const shared_diff& all, F deliver,
   const auto deliver_to = [&](const group& some, const shared_diff& what) {
     for (const auto& [id, to] : some.subscribers) deliver(*to, what);
     if (some.followers) to_followers(*some.followers, what);
+    if (some.diff_callbacks) to_followers(*some.diff_callbacks, what);
     for (const auto& [interval, followers] : some.paced)
       if (followers) to_followers(*followers, what);
   };

@@ -9,7 +9,7 @@
 //
 // Each shard reports its own topics: one state, then its diffs. There is no order between
 // shards. A slow subscriber gets the state again, in place of the diffs that it missed
-// (limits::subscriber_credit).
+// (limits::subscriber_credit). Without a `state` callback, it gets them as one diff.
 //
 // Threads: callbacks run in separate threads, at most `most_callback_threads` in the
 // process. The callbacks of one subscription run one at a time and in order. They may
@@ -48,7 +48,8 @@ inline selector on_topic(std::string topic) { return {selection::topic, std::mov
 inline selector on_prefix(std::string prefix) { return {selection::prefix, std::move(prefix)}; }
 inline selector on_all() { return {}; }
 
-/// Either may be empty.
+/// Either may be empty. Without `state`, the diffs add up to all changes since `subscribe`: if the
+/// subscriber falls behind, or a shard restarts, one diff has the difference.
 struct subscription_callbacks {
   /// The present state of a shard. It replaces all earlier calls for this shard.
   std::function<void(std::uint32_t shard, const std::vector<presence>&)> state{};
