@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <string_view>
 #include <tuple>
 
 namespace rollcall::actors {
@@ -39,68 +40,91 @@ change_log::position change_log::after(tick when) const {
 
 change_log::position change_log::after_changes_of(std::uint64_t actor) {
   while (indexed_ != entries_.size())
-    for_each_presence(*entries_[indexed_++].changes,
+    for_each_presence(at(begin_ + indexed_++),
                       [this](const presence& x) { after_actor_[x.who.actor] = begin_ + indexed_; });
   const auto found = after_actor_.find(actor);
   return found == after_actor_.end() ? begin_ : found->second;
 }
 
-void change_log::add(const shared_diff& next, tick when, std::size_t max_bytes) {
+void change_log::add(const shared_diff& next, tick when, std::size_t max_bytes,
+                     stage_plan* of_all_crowds) {
   const auto bytes = memory_of(*next);
   if (!is_cut_ && (runs_.back().bytes + bytes > max_bytes || !extends_run(*next))) cut();
+  auto& [own, shared] = views_;
+  if (!is_cut_ && own.lane.run == 0) plan_.add(own.lane, at(end() - 1));
+  const stage own_stage = is_cut_ ? 0 : plan_.add(own.lane, *next);
+  const auto shared_stage = of_all_crowds ? of_all_crowds->add(shared.lane, *next) : own_stage;
+  const auto place = [&](std::size_t in_view, stage number) {
+    auto& state = views_[in_view];
+    const bool begins_stage =
+        is_cut_
+        || (number != entries_[runs_.back().begin - begin_].alone[in_view].number
+            && state.later_stages.insert(number).second);
+    state.stages += begins_stage ? 1 : 0;
+    return staged_diff{next, end(), number, is_cut_, begins_stage};
+  };
+  const std::array alone{place(0, own_stage), place(1, shared_stage)};
   if (is_cut_) runs_.push_back({end(), end()});
   is_cut_ = false;
-  entries_.push_back({next, when, runs_.size() - 1});
-  runs_.back().end = end();
-  runs_.back().bytes += bytes;
+  entries_.push_back({alone, when, runs_.size() - 1});
+  auto& last = runs_.back();
+  last.end = end();
+  last.bytes += bytes;
+  for (auto& first : entries_[last.begin - begin_].alone) first.run_bytes = last.bytes;
   bytes_ += bytes;
 }
 
 bool change_log::extends_run(const diff& next) {
-  for_each_presence(*entries_.back().changes, [this](const presence& x) {
-    keys_.emplace(x.topic, x.key);
-    auto& topic = topic_of_actor_.try_emplace(x.who.actor, x.topic).first->second;
-    if (topic != x.topic) topic = {};
-  });
-  const auto repeats = [this](const presence& x) { return keys_.contains({x.topic, x.key}); };
-  const auto may_be_a_move = [this](const leave& x) {
-    if (x.reason == leave_reason::updated) return false;
-    const auto earlier = topic_of_actor_.find(x.who.actor);
-    return earlier != topic_of_actor_.end() && earlier->second != x.topic;
-  };
-  return std::ranges::none_of(next, [&](const topic_diff& topic) {
-    return std::ranges::any_of(topic.joins, repeats) || std::ranges::any_of(topic.leaves, repeats)
-           || std::ranges::any_of(topic.leaves, may_be_a_move);
-  });
+  for (const auto& topic : at(end() - 1))
+    for (const auto& one : topic.joins) joined_.insert(one.ref);
+  const auto has_joined = [this](const leave& x) { return joined_.contains(x.ref); };
+  return std::ranges::none_of(
+      next, [&](const topic_diff& topic) { return std::ranges::any_of(topic.leaves, has_joined); });
 }
 
 void change_log::cut() {
-  is_cut_ = true;
-  keys_.clear();
-  topic_of_actor_.clear();
+  if (std::exchange(is_cut_, true)) return;
+  joined_.clear();
+  plan_ = {};
+  auto& [own, shared] = views_;
+  own.lane = {.divisions = own.lane.divisions};
+  shared.lane.run = 0;
+  for (auto& one : views_) one.later_stages.clear();
 }
 
-change_log::block change_log::read(position from, position to) {
+change_log::block change_log::read(position from, position to, view how) {
+  const auto in_view = std::size_t{std::to_underlying(how)};
   const auto& first = entries_[from - begin_];
   const auto& whole = runs_[first.run];
   // The last block of a run may be short, since it is the same for all its readers.
   auto size = whole.end <= to ? whole.end - from : std::bit_floor(to - from);
   if (const auto offset = from - whole.begin; offset != 0)
     size = std::min(size, position{1} << std::countr_zero(offset));
-  if (size == 1) return {first.changes, from + 1, from == whole.begin, whole.bytes};
-  auto& shared = blocks_[{from, from + size}];
-  if (!shared) shared = merge(from, from + size);
-  return {shared, from + size, from == whole.begin, whole.bytes};
+  if (size == 1) return {{&first.alone[in_view], 1}, from + 1};
+  auto& stages = views_[in_view].blocks[{from, from + size}];
+  if (stages.empty()) stages = merge(from, from + size, in_view);
+  return {stages, from + size};
 }
 
-shared_diff change_log::merge(position from, position to) const {
-  std::map<std::string_view, std::vector<const topic_diff*>> by_topic;
-  for (auto next = from; next != to; ++next)
-    for (const auto& topic : at(next)) by_topic[topic.topic].push_back(&topic);
-  auto result = std::make_shared<diff>();
-  for (const auto& [topic, parts] : by_topic)
-    result->push_back({std::string{topic}, merge_by_key(parts, &topic_diff::joins),
-                       merge_by_key(parts, &topic_diff::leaves)});
+std::vector<staged_diff> change_log::merge(position from, position to, std::size_t in_view) const {
+  struct parts {
+    staged_diff first;
+    std::map<std::string_view, std::vector<const topic_diff*>> by_topic{};
+  };
+  std::map<stage, parts> by_stage;
+  for (auto next = from; next != to; ++next) {
+    const auto& one = entries_[next - begin_].alone[in_view];
+    auto& by_topic = by_stage.try_emplace(one.number, one).first->second.by_topic;
+    for (const auto& topic : *one.changes) by_topic[topic.topic].push_back(&topic);
+  }
+  std::vector<staged_diff> result;
+  for (const auto& [number, some] : by_stage) {
+    auto merged = std::make_shared<diff>();
+    for (const auto& [topic, all] : some.by_topic)
+      merged->push_back({std::string{topic}, merge_by_key(all, &topic_diff::joins),
+                         merge_by_key(all, &topic_diff::leaves)});
+    result.emplace_back(some.first).changes = std::move(merged);
+  }
   return result;
 }
 

@@ -99,8 +99,7 @@ void follower_batch::end() {
   });
   for (auto& one : std::exchange(held_, {})) {
     std::exchange(one.send, nullptr)();
-    if (one.made != std::min(one.next, followers_.now()))
-      followers_.advance(one.actor, one.made, one.next);
+    if (one.made != std::min(one.next, followers_.now())) followers_.advance(one.actor, one.next);
   }
   followers_.close();
   receivers_ = decltype(receivers_){};

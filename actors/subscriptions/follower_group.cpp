@@ -1,5 +1,7 @@
 #include "actors/subscriptions/follower_group.hpp"
 
+#include "base/free_memory.hpp"
+
 #include <algorithm>
 #include <iterator>
 
@@ -83,12 +85,19 @@ void follower_group::remove(subscriber& who) {
 
 // -- the log --------------------------------------------------------------------------
 
+void follower_group::add(const shared_diff& changes, tick when, stage_plan* of_all_crowds) {
+  log_.add(changes, when, credit_.bytes / batches_per_credit, of_all_crowds);
+}
+
 bool follower_group::is_full() const noexcept {
-  // Each run costs every follower a message, and that many delay other calls by about 50 ms.
+  // Each stage costs every follower a message, and that many delay other calls by about 50 ms.
   constexpr std::size_t max_messages = 65'536;
-  const auto ended_runs = log_.runs() - 1;
-  return ended_runs > credit_.messages / batches_per_credit
-         || ended_runs * started_.size() > max_messages
+  // A mass move needs that many stages whatever its size, so a shorter batch would only repeat
+  // them.
+  constexpr std::size_t stages_of_moves = stage_plan::max_exact_stages + 3;
+  const auto ended = log_.stages() - 1;
+  const auto avoidable = ended - std::min(log_.stages() - log_.runs(), stages_of_moves);
+  return ended > credit_.messages / batches_per_credit || avoidable * started_.size() > max_messages
          || log_.bytes() > credit_.bytes / batches_per_credit;
 }
 
@@ -98,24 +107,75 @@ void follower_group::advance(std::uint64_t actor, tick until, host& out) {
     advance(*next->second, until, out);
 }
 
-// A run takes its credit with its first block. Otherwise a follower that sends a thousand updates
-// would fall behind only because its replies divide the run.
 void follower_group::advance(subscriber& to, tick until, host& out) {
   if (to.first) {
-    if (to.first->when > until && !overdue_.contains(to.who.id())) return;
-    const auto first = std::exchange(to.first, nullptr);
-    out.send(to, first->joins, 0);
-    for (const auto& changes : first->later) out.send(to, changes, memory_of(*changes));
+    if (!is_first_diff_due(to, until)) return;
+    send_first_diff(to, out);
   }
   if (to.missed_from != 0 || to.credit.behind()) return;
-  for (const auto end = log_.after(until); to.cursor < end;) {
+  if (log_.stages() != log_.runs()) take_stages(to, until, change_log::view::one_crowd);
+  while (!to.unsent.empty()) send_next_stage(to, out);
+  for (const auto end = log_.after(until); to.cursor < end && !to.credit.behind();) {
     const auto next = log_.read(to.cursor, end);
-    if (!next.begins_run)
-      out.send_rest(to, next.changes);
-    else if (!out.offer(to, next.changes, next.run_bytes))
-      return without_credit_[to.cursor].push_back(&to);
-    to.cursor = next.end;
+    if (send_stage(to, next.stages.front(), out)) to.cursor = next.end;
   }
+}
+
+std::vector<subscriber*> follower_group::followers_of(std::uint64_t actor) const {
+  std::vector<subscriber*> result;
+  for (auto next = started_.lower_bound({actor, 0});
+       next != started_.end() && next->first.first == actor; ++next)
+    result.push_back(next->second);
+  return result;
+}
+
+bool follower_group::is_first_diff_due(const subscriber& to, tick until) const {
+  return to.first && (to.first->when <= until || overdue_.contains(to.who.id()));
+}
+
+void follower_group::send_first_diff(subscriber& to, host& out) {
+  const auto first = std::exchange(to.first, nullptr);
+  out.send(to, first->joins, 0);
+  for (const auto& changes : first->later) out.send(to, changes, memory_of(*changes));
+}
+
+void follower_group::take_stages(subscriber& to, tick until, change_log::view how) {
+  if (to.first || to.missed_from != 0 || to.credit.behind()) return;
+  std::vector<staged_diff> all;
+  auto at = to.cursor;
+  for (const auto end = log_.after(until); at < end;) {
+    const auto next = log_.read(at, end, how);
+    all.insert(all.end(), next.stages.begin(), next.stages.end());
+    at = next.end;
+  }
+  if (how == change_log::view::several_crowds)
+    std::ranges::stable_sort(all, {}, &staged_diff::number);
+  to.unsent.insert(to.unsent.begin(), std::move_iterator{all.rbegin()},
+                   std::move_iterator{all.rend()});
+  to.cursor = at;
+}
+
+void follower_group::send_next_stage(subscriber& to, host& out) {
+  if (to.unsent.empty()) return;
+  if (send_stage(to, staged_diff{to.unsent.back()}, out)) to.unsent.pop_back();
+  if (to.unsent.empty()) free_elements(to.unsent);
+}
+
+/// Returns false if the follower has fallen behind. That happens only at the beginning of a run.
+/// A stage takes its credit with its first block. Otherwise a follower that sends a thousand
+/// updates would fall behind only because its replies divide the run.
+bool follower_group::send_stage(subscriber& to, const staged_diff& next, host& out) {
+  if (!next.begins_stage) {
+    out.send_rest(to, next.changes);
+  } else if (!next.begins_run) {
+    out.send(to, next.changes, 0);
+  } else if (!out.offer(to, next.changes, next.run_bytes)) {
+    to.cursor = next.from;
+    to.unsent.clear();
+    without_credit_[to.cursor].push_back(&to);
+    return false;
+  }
+  return true;
 }
 
 void follower_group::close() {
@@ -323,8 +383,10 @@ void follower_group::keep_log_for(cohort& some) {
     const auto next = log_.read(first.at, log_.end());
     first.at = next.end;
     first.when = log_.tick_at(next.end - 1);
-    first.later.push_back(next.changes);
-    some.later_bytes += memory_of(*next.changes);
+    for (const auto& one : next.stages) {
+      first.later.push_back(one.changes);
+      some.later_bytes += memory_of(*one.changes);
+    }
     const bool fits = first.later.size() < credit_.messages && some.later_bytes <= credit_.bytes;
     if (!some.combined && (fits || first.later.size() == 1)) continue;
     if (!some.combined) some.combined.emplace();

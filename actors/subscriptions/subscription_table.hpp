@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/messages/message_size.hpp"
+#include "actors/subscriptions/change_log.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
 #include "cluster/gossip/diff_builder.hpp"
 #include "crdt/store.hpp"
@@ -110,6 +111,8 @@ struct subscriber {
   std::shared_ptr<first_diff> first{}; ///< Is set from its admission until that diff is sent.
   /// Its position in the group's `change_log`. Until its admission, it is the earliest possible one.
   std::uint64_t cursor = 0;
+  /// Stages from before its cursor, the next one last. They outlast a shard that runs out of memory.
+  std::vector<staged_diff> unsent{};
   std::uint64_t missed_from = 0;       ///< Its position in `missed_changes`, while it is behind.
   std::shared_ptr<void> unread_copy{}; ///< See `shared_copies::hand_out`.
 

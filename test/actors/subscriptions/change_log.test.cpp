@@ -12,7 +12,9 @@ struct logged_room {
 
   static rollcall::presence user(const std::string& topic, const std::string& key,
                                  std::uint64_t actor) {
-    return {topic, key, {{}, actor}, {}, {}, rollcall::ref{}};
+    rollcall::presence result{topic, key, {{}, actor}, {}, {}, {}};
+    result.ref.clock = std::hash<std::string>{}(topic + key) + actor;
+    return result;
   }
   void add(rollcall::topic_diff changes) {
     log.add(std::make_shared<const rollcall::diff>(rollcall::diff{std::move(changes)}), now += 10,
@@ -28,7 +30,7 @@ struct logged_room {
     std::vector<rollcall::actors::shared_diff> all;
     while (from != to) {
       const auto next = log.read(from, to);
-      all.push_back(next.changes);
+      for (const auto& one : next.stages) all.push_back(one.changes);
       from = next.end;
     }
     return all;
@@ -51,9 +53,9 @@ TEST_CASE_METHOD(logged_room, "change_log: a run is one diff, and its parts are 
   CHECK(text(0, 7) == "+a +b +c +d +e +f +g;");
   CHECK(text(0, 6) == "+d +e +f +g;+b +c;");
   CHECK(text(1, 7) == "+f;+d +e;+a +b +c;");
-  CHECK(log.read(0, 2).begins_run);
-  CHECK_FALSE(log.read(2, 4).begins_run);
-  CHECK(log.read(0, 2).run_bytes == log.bytes());
+  CHECK(log.read(0, 2).stages[0].begins_run);
+  CHECK_FALSE(log.read(2, 4).stages[0].begins_run);
+  CHECK(log.read(0, 2).stages[0].run_bytes == log.bytes());
 }
 
 TEST_CASE_METHOD(logged_room,
@@ -75,7 +77,7 @@ TEST_CASE_METHOD(logged_room,
   CHECK(different.size() <= 2 * size);
 }
 
-TEST_CASE_METHOD(logged_room, "change_log: a run ends where merging would lose something") {
+TEST_CASE_METHOD(logged_room, "change_log: a diff ends where merging would lose something") {
   join("b", 1);
   join("a", 2, "attic");
   std::string expected = "+a +b;-c:ended +d;";
@@ -95,7 +97,28 @@ TEST_CASE_METHOD(logged_room, "change_log: a run ends where merging would lose s
   }
   join("d", 4);
   CHECK(text(0, 4) == expected);
-  CHECK(log.runs() == 2);
+  CHECK(log.stages() == 2);
+}
+
+TEST_CASE_METHOD(logged_room, "change_log: only after four divisions does a leave change places") {
+  for (const auto* key : {"a", "b", "c", "d", "e", "f", "g"}) {
+    leave(key, 1);
+    join(key, 2);
+  }
+  CHECK(text(0, 14)
+        == "-a:ended;-b:ended +a;-c:ended +b;-d:ended +c;-e:ended -f:ended -g:ended +d;+e +f +g;");
+  CHECK(log.runs() == 1);
+}
+
+TEST_CASE_METHOD(logged_room, "change_log: each visit keeps its place, however many there are") {
+  std::string expected;
+  for (const std::string key : {"a", "b", "c", "d", "e", "f", "g"}) {
+    join(key);
+    leave(key);
+    expected += "+" + key + ";-" + key + ":ended ";
+  }
+  expected.back() = ';';
+  CHECK(text(0, 14) == expected);
 }
 
 TEST_CASE_METHOD(logged_room,
