@@ -87,6 +87,11 @@ void follower_group::remove(subscriber& who) {
 
 void follower_group::add(const shared_diff& changes, tick when, stage_plan* of_all_crowds) {
   log_.add(changes, when, credit_.bytes / batches_per_credit, of_all_crowds);
+  if (overdue_.empty()) return;
+  for (const auto& topic : *changes)
+    for (const auto& one : topic.leaves)
+      if (one.reason != leave_reason::updated && overdue_.contains(one.who.actor))
+        overdue_[one.who.actor] = when;
 }
 
 bool follower_group::is_full() const noexcept {
@@ -130,7 +135,9 @@ std::vector<subscriber*> follower_group::followers_of(std::uint64_t actor) const
 }
 
 bool follower_group::is_first_diff_due(const subscriber& to, tick until) const {
-  return to.first && (to.first->when <= until || overdue_.contains(to.who.id()));
+  if (!to.first) return false;
+  const auto overdue = overdue_.find(to.who.id());
+  return to.first->when <= until || (overdue != overdue_.end() && overdue->second <= until);
 }
 
 void follower_group::send_first_diff(subscriber& to, host& out) {
@@ -297,7 +304,7 @@ bool follower_group::has_seen_a_visit(cohort& some) const {
 }
 
 void follower_group::admit_newcomers(host& out) {
-  for (const auto actor : overdue_) admit_early(actor, out);
+  for (const auto& [actor, since] : overdue_) admit_early(actor, out);
   if (starting_ && starting_->first.joins) start_cohort(out);
   if (!can_start()) return;
   begin_copy(out);
@@ -332,11 +339,11 @@ bool follower_group::start_cohort_early(host& out) {
   return true;
 }
 
-bool follower_group::start_early(std::uint64_t actor, host& out) {
+bool follower_group::start_early(std::uint64_t actor, tick now, host& out) {
   if (overdue_.contains(actor)
       || (waiting_ && !share_latest(actor)
           && !out.allowance().take_exact_copy(presences_to_copy()))) {
-    overdue_.insert(actor);
+    overdue_.try_emplace(actor, now);
     return false;
   }
   admit_early(actor, out);
