@@ -84,8 +84,9 @@ bool follower_batch::must_end(std::chrono::microseconds message_began,
   ++messages_;
   if (!began_) began_ = message_began;
   if (now - *began_ <= time_limit()) return false;
-  return !followers_.has_crowd() || messages_ * time_per_message >= time_limit()
-         || now - *began_ > max_age;
+  ends_within_backlog_ = !followers_.has_crowd() || messages_ * time_per_message >= time_limit()
+                         || now - *began_ > max_age;
+  return ends_within_backlog_;
 }
 
 void follower_batch::end() {
@@ -116,6 +117,8 @@ void follower_batch::end_and_serve() {
   began_.reset();
   messages_ = 0;
   sender_.begin_sending(now_);
+  // In a starved process, a single diff can outlast a batch. Its group must still become a crowd.
+  if (!std::exchange(ends_within_backlog_, false)) followers_.end_burst();
   followers_.serve();
 }
 

@@ -116,6 +116,7 @@ private:
   subscriber_feed& sender_;
   follower_feed& followers_;
   bool is_direct_ = false; ///< Is set while the batch ends, and after the exit.
+  bool ends_within_backlog_ = false;
 
   // The current message.
   std::uint64_t caller_ = unknown_caller;

@@ -53,7 +53,7 @@ struct followed_room {
     return text;
   }
 
-  const rollcall::limits limits = [] {
+  rollcall::limits limits = [] {
     rollcall::limits x;
     x.batch = 0; // Even a single follower is a crowd.
     x.subscriber_credit = 16;
@@ -167,6 +167,18 @@ TEST_CASE_METHOD(followed_room, "follower_batch: a starved process merges as man
   CHECK(length_at(4us) == 6251);
   CHECK(length_at(40us) == 6250);
   CHECK(length_at(100ms) == 3); // Nobody waits for thousands of calls of a slow handler.
+}
+
+TEST_CASE_METHOD(followed_room,
+                 "follower_batch: a burst makes a crowd, however slow its diffs are") {
+  limits.batch = 1;
+  join("a");
+  REQUIRE(batch.must_end(0ms, 30ms));
+  batch.end_and_serve();
+  for (const auto* key : {"b", "c"}) join(key);
+  batch.end_and_serve();
+  join("d");
+  CHECK(joins_by_diff() == "1 2 1 ");
 }
 
 TEST_CASE_METHOD(followed_room, "follower_batch: a query's reply follows the diffs of others") {
