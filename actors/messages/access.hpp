@@ -73,6 +73,12 @@ struct track_piece : track_many_msg {
 /// Waits for the shard, as `tracker::track_many` does.
 expected<track_many_reply> track_next_piece(const tracker&, track_piece);
 
+/// A dispatch whose reply never waits for room on a link.
+struct prompt_dispatch : dispatch_msg {
+  std::shared_ptr<void> delayed; ///< The shard keeps it for as long as the reply would have waited.
+};
+expected<dispatch_reply> dispatch_promptly(const tracker&, prompt_dispatch);
+
 /// What a shard knows of each replica: more than `tracker::replicas` tells.
 struct replica_infos_msg {};
 using replica_infos = std::vector<cluster::replica_info>;

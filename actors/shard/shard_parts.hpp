@@ -3,6 +3,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include "actors/shard/link_waits.hpp"
 #include "actors/shard/readiness_watch.hpp"
 #include "actors/shard/routing/dispatcher.hpp"
 #include "actors/shard/routing/key_messenger.hpp"
@@ -21,7 +22,8 @@ struct shard_parts {
   shard_parts(const shard_services& context, std::function<void()> on_ready,
               std::function<void(const cluster::event&)> run)
       : machine(context.memory.driver.machine()),
-        dispatches(context),
+        links(context),
+        dispatches(context, links),
         keys(context, context.self, machine, dispatches),
         readiness(context, std::move(on_ready)),
         topic_asks(context, machine, dispatches, keys),
@@ -31,6 +33,7 @@ struct shard_parts {
   shard_parts& operator=(const shard_parts&) = delete;
 
   const cluster::gossip& machine;
+  link_waits links;
   dispatcher dispatches;
   key_messenger keys;
   readiness_watch readiness;

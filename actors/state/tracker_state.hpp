@@ -7,6 +7,7 @@
 
 #include "actors/messages/call.hpp"
 #include "actors/callbacks/async_calls.hpp"
+#include "actors/state/asking_shards.hpp"
 #include "actors/state/journal.hpp"
 #include "actors/state/known_readiness.hpp"
 #include "actors/state/selection_warnings.hpp"
@@ -104,6 +105,7 @@ public:
   known_readiness& readiness() noexcept { return readiness_; }
   const known_readiness& readiness() const noexcept { return readiness_; }
   selection_warnings& warnings() noexcept { return warnings_; }
+  asking_shards& askers() noexcept { return askers_; }
   /// The number of operations that a test fixture holds in the mailbox of the tracker's actor.
   std::size_t held_by_fixture = 0;
   std::atomic_flag has_warned_of_node; ///< See `node_watch`.
@@ -154,6 +156,7 @@ private:
   shard_directory shards_{size(), ended_};
   known_readiness readiness_;
   selection_warnings warnings_{node_name_, name()};
+  asking_shards askers_{size()};
   std::atomic<bool> draining_{false};
 
   mutable std::mutex mutex_; // guards all members below

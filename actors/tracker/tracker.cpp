@@ -686,6 +686,11 @@ expected<lease_changes_reply> change_leases(const tracker& t, std::size_t shard,
   return ask_shard<lease_changes_reply>(t, shard, std::move(x));
 }
 
+expected<dispatch_reply> dispatch_promptly(const tracker& t, prompt_dispatch x) {
+  const auto shard = t.shard_of(x.topic);
+  return ask_shard<dispatch_reply>(t, shard, std::move(x));
+}
+
 expected<track_many_reply> track_next_piece(const tracker& t, track_piece x) {
   const auto shard = t.shard_of(x.topic);
   return ask_shard<track_many_reply>(t, shard, std::move(x));

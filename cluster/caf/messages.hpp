@@ -120,6 +120,9 @@ struct send_dispatch {
     std::string node;
     std::vector<std::uint32_t> messages; ///< positions in `batch`, ascending
   };
+  /// A request without messages only waits (cluster/mesh/dispatch_link.hpp), and its response is
+  /// empty. `room` concerns the links of its routes, and `replies` all links.
+  enum class wait : std::uint8_t { nothing, room, replies };
 
   std::string tracker;
   std::uint32_t shard = 0;
@@ -127,11 +130,13 @@ struct send_dispatch {
   std::string stamp{};         ///< see cluster/wire/stamp.hpp
   std::string batch{};         ///< see cluster/wire/dispatch.hpp
   std::vector<route> routes{};
+  wait awaits = wait::nothing;
 };
 struct dispatched {
   /// For each route and each of its messages: false if the limit was reached. A route without a link
   /// has no entries.
   std::vector<std::vector<bool>> sent;
+  std::vector<std::string> crowded{}; ///< The nodes of the routes whose link is over half full.
 };
 /// Endpoint -> shard.
 struct dispatches_received {

@@ -34,11 +34,18 @@ packet_meter::verdict packet_meter::take(std::string_view name, packet_kind kind
 
 namespace rollcall::cluster {
 
+namespace {
+
+/// A quarter of the write queue is left for frames, unless the limit asks for more.
+std::uint64_t wire_limit_for(std::size_t limit, std::size_t max_write_queue) noexcept {
+  return std::max<std::uint64_t>(max_write_queue / 4 * 3, std::uint64_t{limit} + limit / 2);
+}
+
+} // namespace
+
 bool dispatch_backlog::take(std::size_t size, std::size_t limit,
                             std::size_t max_write_queue) noexcept {
-  // A quarter of the write queue is left for frames, unless the limit asks for more.
-  const auto wire_limit =
-      std::max<std::uint64_t>(max_write_queue / 4 * 3, std::uint64_t{limit} + limit / 2);
+  const auto wire_limit = wire_limit_for(limit, max_write_queue);
   const auto awaited = taken_ - std::min(taken_, done_ + deferred_bytes_);
   const auto payloads = awaited + size;
   if (awaited != 0 && (payloads > limit || payloads + overhead_bytes_ > wire_limit)) return false;
@@ -64,8 +71,22 @@ void dispatch_backlog::add_overhead(std::size_t size) {
 
 void dispatch_backlog::done(std::uint64_t size) noexcept {
   done_ += std::min(taken_ - done_, size);
-  for (; !overheads_.empty() && overheads_.front().until <= done_; overheads_.pop_front())
+  for (; !overheads_.empty() && overheads_.front().until <= done_; overheads_.pop_front()) {
     overhead_bytes_ -= overheads_.front().bytes;
+    overhead_done_ += overheads_.front().bytes;
+  }
+}
+
+dispatch_backlog::position dispatch_backlog::last_half(std::size_t limit,
+                                                       std::size_t max_write_queue) const noexcept {
+  const auto wire_bytes = taken_ + overhead_done_ + overhead_bytes_;
+  return {taken_ - std::min<std::uint64_t>(taken_, limit / 2),
+          wire_bytes - std::min(wire_bytes, wire_limit_for(limit, max_write_queue) / 2)};
+}
+
+bool dispatch_backlog::has_reached(position x) const noexcept {
+  return done_ >= requested_
+         || (done_ >= x.payload_bytes && done_ + overhead_done_ >= x.wire_bytes);
 }
 
 } // namespace rollcall::cluster

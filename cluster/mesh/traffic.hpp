@@ -93,6 +93,12 @@ namespace rollcall::cluster {
 
 class dispatch_backlog {
 public:
+  /// A place in the stream of all that was taken.
+  struct position {
+    std::uint64_t payload_bytes = 0;
+    std::uint64_t wire_bytes = 0;
+  };
+
   /// Adds a payload. Returns false, and adds nothing, if it would exceed a limit. If the backlog is
   /// empty, any size is accepted.
   bool take(std::size_t size, std::size_t limit, std::size_t max_write_queue = 0) noexcept;
@@ -105,6 +111,13 @@ public:
   /// The peer has delivered `size` bytes.
   void done(std::uint64_t size) noexcept;
   std::size_t bytes() const noexcept { return static_cast<std::size_t>(taken_ - done_); }
+
+  /// Returns the end of the latest payload.
+  position end() const noexcept { return {taken_, 0}; }
+  /// Returns the place from which the present backlog fills at most half of either limit.
+  position last_half(std::size_t limit, std::size_t max_write_queue) const noexcept;
+  /// Returns true if the peer has delivered all before that place, or owes no acknowledgement.
+  bool has_reached(position) const noexcept;
 
 private:
   struct overhead {
@@ -120,6 +133,7 @@ private:
   unsigned deferred_packets_ = 0;
   std::deque<overhead> overheads_;
   std::size_t overhead_bytes_ = 0; ///< The sum of `overheads_`.
+  std::uint64_t overhead_done_ = 0; ///< The sum of those that have left it.
 };
 
 // -- memory -------------------------------------------------------------------

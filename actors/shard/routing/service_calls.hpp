@@ -14,7 +14,7 @@ struct service_ask : ask_any_msg {
   bool is_request = true; ///< Otherwise its sender learns of no error, and cannot try again.
 };
 
-/// Replies once the asks that this actor has got so far have ended.
+/// Replies once the asks that this actor has got so far have ended, and their replies have arrived.
 struct await_answers_msg {
   std::uint64_t actor = 0;
 };

@@ -55,6 +55,7 @@ session::session(rollcall::tracker t, cluster_node c, stand_ins& actors, line_ou
 
 void session::take(std::string_view line, bool too_long) {
   ++lines_;
+  if (delayed_reply_ && (too_long || !is_blank(line))) (*delayed_reply_)();
   if (too_long) {
     out_.write_after_held(
         error_answer({}, {"too_large", "a line must be at most " + std::to_string(max_line_bytes)

@@ -127,6 +127,8 @@ private:
     bool in = false, out = false;
   };
   std::map<std::string, directions> blocked_;
+  /// The reply of the latest `dispatch`. It waits for room on the links, or for the next command.
+  std::optional<line_output::releaser> delayed_reply_;
   std::size_t lines_ = 0; ///< that were taken
   bool over_ = false;
 };

@@ -1,22 +1,31 @@
 // Operations on a topic: dispatch, resolve, why.
+#include "actors/messages/access.hpp"
+#include "cluster/mesh/waiter.hpp"
 #include "program/commands/answers.hpp"
 #include "program/commands/session.hpp"
 
 namespace rollcall::tool {
 
+/// Replies keep their order, so a delay would hold up those of later commands. It slows down only a
+/// driver that awaits the reply, and ends with the next command.
 session::outcome session::dispatch(arguments& in) {
   auto topic = in.text("topic"), text = in.text("text");
   if (!in.ok()) return in.problem();
   if (!topic.empty())
     if (auto why = await_peers()) return why;
+  const auto held = std::make_shared<std::optional<line_output::releaser>>();
+  const auto delay = cluster::make_waiter([held] {
+    if (*held) (**held)();
+  });
   // The message type of stand-ins: see stand_ins.
-  auto sent = tracker_.dispatch(topic, caf::make_message(topic, std::move(text)));
+  auto sent = actors::dispatch_promptly(
+      tracker_, {{topic, caf::make_message(topic, std::move(text))}, delay});
   if (!sent) return to_refusal(sent.error());
-  out_.write(begin_answer(in)
-                 .member("nodes", sent->nodes)
-                 .member("actors", sent->actors)
-                 .close('}')
-                 .take());
+  delayed_reply_.emplace(held->emplace(out_.hold(begin_answer(in)
+                                                     .member("nodes", sent->nodes)
+                                                     .member("actors", sent->actors)
+                                                     .close('}')
+                                                     .take())));
   return std::nullopt;
 }
 

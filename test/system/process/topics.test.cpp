@@ -39,6 +39,34 @@ std::string story(node& n, const std::string& topic, const std::string& key) {
 
 } // namespace
 
+TEST_CASE("beside a hung peer, the reply of a dispatch waits, but no later command does") {
+  const std::vector<std::string> options{"--max-dispatch-backlog", "64000", "--link-timeout",
+                                         "60s"};
+  node a({.name = "a", .periods = options});
+  node b({.name = "b", .seeds = {a.address()}, .periods = options});
+  b.track("bob", "hall", "bob");
+  REQUIRE(eventually([&] { return a.count("hall") == 1; }));
+  const auto command =
+      R"({"op":"dispatch","topic":"hall","text":")" + std::string(10'000, 'x') + "\"}";
+  const auto timed = [](const auto& work) {
+    const auto began = std::chrono::steady_clock::now();
+    work();
+    return std::chrono::steady_clock::now() - began;
+  };
+  b.suspend();
+  for (int i = 0; i < 3; ++i) REQUIRE(number(a.ask(command), "nodes") == 1);
+  const auto awaited = timed([&] { CHECK(number(a.ask(command), "nodes") == 1); });
+  const auto followed = timed([&] {
+    for (int i = 0; i < 3; ++i) a.send(command);
+    a.send(R"({"op":"count","topic":"hall"})");
+    for (int i = 0; i < 2; ++i) CHECK(number(a.next_answer(), "nodes") == 1);
+    CHECK(text(a.next_answer(), "error") == "not_delivered");
+    CHECK(number(a.next_answer(), "count") == 1);
+  });
+  CHECK(followed < awaited / 2);
+  b.resume();
+}
+
 TEST_CASE("dispatch sends a text once to each actor in a topic, on every node") {
   node a({.name = "a"}), b({.name = "b", .seeds = {a.address()}}),
       c({.name = "c", .seeds = {a.address()}});

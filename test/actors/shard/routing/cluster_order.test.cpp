@@ -166,7 +166,11 @@ TEST_CASE("a link takes dispatches of all sizes up to its backlog, and counts ea
       if (i < 16 || size < 10) expected.push_back(std::to_string(size));
     }
   std::size_t sent = 0;
-  for (auto& reply : replies) sent += reply.get()->nodes;
+  for (auto& reply : replies) {
+    const auto result = code(reply.get());
+    CHECK((result == errc::none || result == errc::not_delivered));
+    sent += result == errc::none ? 1U : 0U;
+  }
   go.set_value();
   CHECK(sent == expected.size());
   CHECK(a.lobby.stats()->dispatches_unsent == 2);
