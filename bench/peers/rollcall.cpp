@@ -131,6 +131,11 @@ int main(int argc, char** argv) {
     rollcall::compat::anon_send(
         handle, rollcall::dispatch_msg{topics[i % topics.size()], caf::make_message(text)});
   };
+  const auto dispatch_with_reply = [&](std::size_t) {
+    const auto check = [](const rollcall::expected<rollcall::dispatch_reply>& x) { or_fail(x); };
+    if (!tracker.async(rollcall::dispatch_msg{"chat", caf::make_message(text)}, check))
+      rates::fail("too many dispatches wait for their replies");
+  };
   const auto send = [&](std::size_t) { rollcall::compat::anon_send(reader, text); };
   // The two mailboxes that any dispatch passes, without a tracker and without a network.
   rates::arrivals local{};
@@ -156,6 +161,7 @@ int main(int argc, char** argv) {
                              {"caf_timer_join", &shared.joins, join_with_caf_timer, count},
                              rows.back(),
                              rates::message_row("message", shared, dispatch),
+                             rates::message_row("awaited_message", shared, dispatch_with_reply),
                              rates::message_row("topics_message", shared, dispatch_to_many),
                              rates::message_row("plain_message", shared, send),
                              rates::message_row("local_message", local, send_locally)});
