@@ -2,6 +2,7 @@
 
 #include "actors/callbacks/notices.hpp"
 #include "actors/messages/type_registration.hpp"
+#include "actors/messages/unread_options.hpp"
 #include "cluster/runtime/own_threads.hpp"
 #include "cluster/runtime/system_end.hpp"
 
@@ -16,6 +17,8 @@ constexpr std::chrono::seconds callback_timeout{5};
 
 caf::error check_can_start(caf::actor_system& system) {
   if (auto missing = check_types_are_registered()) return missing;
+  if (const auto wrong = check_section_place(system.config()))
+    return make_error(wrong.code, wrong.message);
   if (cluster::simulator::current() != cluster::simulator::of(system))
     return make_error(errc::bad_option, "this thread runs a virtual cluster, which has no such "
                                         "actor system: destroy that cluster first");

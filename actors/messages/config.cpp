@@ -206,6 +206,12 @@ caf::settings config::dump_content() const {
 
 // -- options out of a config ----------------------------------------------------------
 
+problem actors::check_section_place(const caf::actor_system_config& cfg) {
+  if (!compat::config_has(cfg, "caf.rollcall")) return {};
+  return {errc::bad_option, "the section rollcall is inside the section caf, where it has no effect: "
+                            "move it to the top level, as in caf { ... } rollcall { ... }"};
+}
+
 namespace {
 
 /// Reads options from a config, and remembers the first value of a wrong type. CAF 0.17 does
@@ -239,6 +245,8 @@ public:
 private:
   /// Without this, a misspelt name would be ignored, too.
   void check_names() {
+    wrong_ = actors::check_section_place(cfg_);
+    if (wrong_) return;
     const auto names = compat::config_names(cfg_, "rollcall");
     if (!names) {
       wrong_ = {errc::bad_option, "rollcall must be a section: rollcall { name = \"...\" }"};

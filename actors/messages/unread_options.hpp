@@ -12,4 +12,7 @@ void warn_of_unread_options(const caf::actor_system_config&, const cluster_optio
 void warn_of_unread_options(const caf::actor_system_config&, const tracker_options& in_use,
                             const std::string& node);
 
+/// Returns an error if rollcall's section is inside CAF's, where nothing would read it.
+problem check_section_place(const caf::actor_system_config&);
+
 } // namespace rollcall::actors

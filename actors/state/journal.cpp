@@ -321,7 +321,10 @@ journal_file::writer::state journal_file::writer::open() {
   if (file_ != nullptr && !has_the_name()) std::fclose(std::exchange(file_, nullptr));
   for (;;) {
     if (file_ == nullptr) {
-      file_ = std::fopen(path_.c_str(), "ae");
+      // A journal names users and topics, so only its owner may read a new one.
+      const int fd = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+      file_ = fd < 0 ? nullptr : ::fdopen(fd, "a");
+      if (file_ == nullptr && fd >= 0) ::close(fd);
       if (file_ == nullptr) return state::failed;
       std::setvbuf(file_, nullptr, _IONBF, 0); // `put` must know what was written
       cut_ = ::fstat(::fileno(file_), &mine) == 0 && ends_in_a_line(path_, mine);

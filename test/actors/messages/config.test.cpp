@@ -112,6 +112,18 @@ TEST_CASE("an invalid value is refused, and the error names the rule") {
   CHECK_FALSE(read_cluster_options(of_file{"rollcall { listen = \"x:1\" }"})); // no node-name
 }
 
+TEST_CASE("a section rollcall inside the section caf stops the start") {
+  of_file misplaced{"caf { rollcall { seeds = [\"127.0.0.1:1\"] } }"};
+  REQUIRE(misplaced.taken());
+  const auto names_the_step = [](const auto& result) {
+    return !result && text_of(result.error()).contains("move it to the top level");
+  };
+  CHECK(names_the_step(read_cluster_options(misplaced, {.node_name = "a"})));
+  CHECK(names_the_step(read_tracker_options(misplaced)));
+  caf::actor_system system{misplaced};
+  CHECK(names_the_step(start_cluster(system, {.node_name = "a"})));
+}
+
 TEST_CASE("a limit for peers that is out of its bounds is refused") {
   const auto x =
       read_cluster_options(of_file{"rollcall { node-name = \"a\"\n max-unfinished = 0 }"});

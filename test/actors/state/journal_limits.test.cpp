@@ -50,6 +50,9 @@ TEST_CASE("the limits of a tracker rotate its journal file, and leave changes ou
     }
     REQUIRE(t.stop());
     CHECK(fs::exists(file + ".1"));
+    // Only the owner may read the names of users and topics.
+    for (const auto& path : {file, file + ".1"})
+      CHECK(fs::status(path).permissions() == (fs::perms::owner_read | fs::perms::owner_write));
   }
   SECTION("max_journal_backlog") {
     options.limits.max_journal_backlog = 1000;
