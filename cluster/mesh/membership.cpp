@@ -239,10 +239,12 @@ void membership::impl::on(const received& e) {
     if (linked) on_bye(e.channel);
     return;
   case packet_kind::ask_life:
-    if (const auto x = read(linked, read_life)) name_arbiter::on_vouch_request(ctx_, e.channel, *x);
+    if (const auto x = read(linked, read_life)) names_.on_vouch_request(ctx_, e.channel, *x);
     return;
   case packet_kind::vouch:
-    if (const auto x = read(linked, read_life)) settle_contest(names_.on_vouch(e.channel, *x));
+  case packet_kind::testify:
+    if (const auto x = read(linked, read_life))
+      settle_contest(names_.on_vouch(e.channel, *x, e.kind == packet_kind::testify));
     return;
   case packet_kind::complaint:
     if (linked) checker_.on_complaint(e.channel, e.body);
@@ -409,7 +411,7 @@ void membership::impl::establish(channel_id channel, const hello& x, bool welcom
   if (dialed && dialed->via.empty()) l.reached = dialed->where;
   if (dialed) planner_.on_reached(*dialed, *p);
   exchange_.link_up(channel, x, welcome);
-  names_.link_up(x.node);
+  names_.link_up(ctx_, {x.node, x.inc});
   out_.forget_refusals();
   assert(p->link == 0);
   p->link = channel;
@@ -516,7 +518,7 @@ void membership::impl::take_down(channel_id channel, link_end cause, const std::
   links_.erase(i);
   liveness_.link_down(channel);
   relays_.link_down(channel);
-  names_.link_down(now_);
+  names_.link_down(ctx_, {x.name, x.inc}, cause);
   x.link = 0;
   x.down_since = now_;
   x.heard_of = now_;

@@ -5,7 +5,40 @@
 
 namespace rollcall::cluster::mesh {
 
+namespace {
+
+bool is_seed_address(const step_context& ctx, const std::string& text) {
+  const auto where = parse_address(text);
+  return !where.problem && std::ranges::any_of(ctx.peers.names, [&](const auto& entry) {
+    const auto& [name, x] = entry;
+    return x.seed && (name == where.value || std::ranges::contains(x.addresses, where.value));
+  });
+}
+
+} // namespace
+
 // -- the names of peers -------------------------------------------------------
+
+void name_arbiter::link_up(const step_context& ctx, const named_life& peer) {
+  contests_.erase(peer.name);
+  if (peer.inc < ctx.config.inc) return;
+  for (auto& x : lost_holders_)
+    if (x.who.name == peer.name && x.who.inc < peer.inc) x.is_replaced = true;
+}
+
+void name_arbiter::link_down(const step_context& ctx, named_life peer, link_end cause) {
+  last_link_lost_ = ctx.now;
+  if (ctx.config.islands_merge || is_graceful(cause)
+      || std::ranges::contains(lost_holders_, peer, &lost_holder::who))
+    return;
+  if (lost_holders_.size() >= ctx.config.max_peers) lost_holders_.pop_front();
+  lost_holders_.push_back({std::move(peer)});
+}
+
+bool name_arbiter::is_witness_of(const named_life& peer) const {
+  const auto i = std::ranges::find(lost_holders_, peer, &lost_holder::who);
+  return i != lost_holders_.end() && i->is_replaced;
+}
 
 contest_result name_arbiter::finish(contest_map::iterator i) {
   return std::move(contests_.extract(i).mapped().state);
@@ -20,9 +53,9 @@ name_arbiter::maybe_result name_arbiter::on_claim(const step_context& ctx, chann
   contest fresh;
   fresh.nonce = ctx.random.next();
   fresh.deadline = ctx.now + ctx.config.times.probe;
-  const bool older_and_linked =
-      claim.hello.has_links() && claim.hello.inc < ctx.peer_on(holder).inc;
-  fresh.claimant_may_win = ctx.config.islands_merge && older_and_linked;
+  fresh.claimant_may_win = claim.hello.has_links() && claim.hello.inc < ctx.peer_on(holder).inc;
+  fresh.needs_witness = !ctx.config.islands_merge && !is_witness_of({name, claim.hello.inc})
+                        && !is_seed_address(ctx, claim.hello.address);
   if (fresh.claimant_may_win)
     for (const auto& [channel, other] : ctx.links)
       if (channel != holder && channel != claim.channel)
@@ -58,15 +91,18 @@ name_arbiter::maybe_result name_arbiter::on_pong(const std::string& name, channe
 }
 
 void name_arbiter::on_vouch_request(const step_context& ctx, channel_id channel,
-                                    const named_life& asked) {
+                                    const named_life& asked) const {
   const auto* known = ctx.peers.find(asked.name);
   if (known != nullptr && known->link != 0 && known->link != channel && known->inc == asked.inc)
-    ctx.out.emit(send{channel, pack_life(packet_kind::vouch, asked)});
+    ctx.out.emit(send{
+        channel, pack_life(is_witness_of(asked) ? packet_kind::testify : packet_kind::vouch, asked)});
 }
 
-name_arbiter::maybe_result name_arbiter::on_vouch(channel_id channel, const named_life& vouched) {
+name_arbiter::maybe_result name_arbiter::on_vouch(channel_id channel, const named_life& vouched,
+                                                  bool from_witness) {
   const auto i = contests_.find(vouched.name);
   if (i == contests_.end() || !i->second.claimant_may_win) return {};
+  if (i->second.needs_witness && !from_witness) return {};
   auto& state = i->second.state;
   if (state.claim.hello.inc != vouched.inc) return {};
   if (channel == state.holder || channel == state.claim.channel) return {};

@@ -66,6 +66,7 @@ opened_packet open_packet(std::string_view bytes) noexcept {
   case packet_kind::dispatch_done:
   case packet_kind::ask_life:
   case packet_kind::vouch:
+  case packet_kind::testify:
   case packet_kind::complaint:
   case packet_kind::ask_passage:
   case packet_kind::passage:

@@ -37,6 +37,7 @@ enum class packet_kind : char {
   dispatch_done = 'k', ///< number of bytes of dispatches that were delivered
   ask_life = 'a',      ///< asks whether the receiver has a link with this life of that name
   vouch = 'v',         ///< the answer if it has; else there is none
+  testify = 'y',       ///< a vouch from a node that had that life before its replacement started
   complaint = 'c',     ///< text: a problem with the configuration of the receiver
   ask_passage = 'n',   ///< asks for a passage to a node that the receiver has a link with
   passage = 't',       ///< the answer: a ticket, or why there is none
@@ -72,10 +73,11 @@ std::optional<std::uint64_t> read_number(std::string_view body) noexcept;
 std::string pack_alive(std::uint64_t next_ms);
 std::optional<std::uint64_t> read_alive(std::string_view body) noexcept;
 
-/// One life of one name: ask_life, vouch.
+/// One life of one name: ask_life, vouch, testify.
 struct named_life {
   std::string name; ///< 1 to 256 bytes
   incarnation inc;
+  friend bool operator==(const named_life&, const named_life&) = default;
 };
 std::string pack_life(packet_kind, const named_life&);
 std::optional<named_life> read_life(std::string_view body);

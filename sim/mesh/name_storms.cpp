@@ -247,6 +247,46 @@ std::string storm_of_islands(std::uint64_t seed) {
   return {};
 }
 
+std::string storm_of_replacements(std::uint64_t seed) {
+  world w{seed};
+  const watch look{w, true};
+  const bool is_named = w.pick(2) == 0;
+  const auto name = [is_named](options& x) { x.islands_merge = is_named; };
+  // The places 0 and 1 are on one side of the partition, and all others on the other side.
+  const bool all_are_seeds = w.pick(2) == 0;
+  const auto seeds = all_are_seeds ? places{0, 1, 2} : places{2};
+  const auto start = [&](std::size_t number, std::size_t place) {
+    return &w.start(letter(number * 7 + seed), place, seeds, name);
+  };
+  const life* original = start(0, 0);
+  start(1, 1);
+  auto* survivor = start(2, 2);
+  if (auto v = look.whole_within(10s, 3, "healed"); !v.empty()) return v;
+  for (std::size_t a = 0; a < 2; ++a)
+    for (std::size_t b = 2; b < 5; ++b) w.cut(a, b), w.cut(b, a);
+  w.run(millis{w.pick(40'000)});
+  if (all_are_seeds && w.pick(2) == 0) { // No process on this side has known the original.
+    w.kill(*survivor);
+    start(2, 2);
+  }
+  w.run(millis{w.pick(3000)});
+  auto* replacement = start(0, 3);
+  const bool has_newcomer = w.pick(2) == 0;
+  if (has_newcomer) start(3, 4);
+  if (auto v = look.run(millis{15'000 + w.pick(20'000)}); !v.empty()) return v;
+  if (w.pick(3) == 0) {
+    w.kill(*replacement);
+    replacement = start(0, 3);
+    if (auto v = look.run(10s); !v.empty()) return v;
+  }
+  w.heal();
+  if (auto v = look.whole_within(300s, has_newcomer ? 4 : 3, "islands"); !v.empty()) return v;
+  if (original->end) return "age: the older life lost its name";
+  for (const auto* one : w.all())
+    if (one->end && one != replacement) return "ended: " + one->config.node;
+  return {};
+}
+
 std::string storm_of_strangers(std::uint64_t seed) {
   world w{seed};
   const watch look{w};
@@ -304,6 +344,7 @@ std::string storm_of_claims(std::uint64_t seed) {
 
 std::string name_storm(std::uint64_t seed) {
   if (seed % 8 == 5) return storm_of_claims(seed);
+  if (seed % 8 == 4) return storm_of_replacements(seed);
   switch (seed % 4) {
   case 0:
     return storm_of_islands(seed);

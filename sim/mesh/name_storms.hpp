@@ -14,6 +14,9 @@ namespace rollcall::cluster::mesh::test {
 std::string storm_of_names(std::uint64_t seed);
 /// Runs two islands that have a node of the same name each, and meet.
 std::string storm_of_islands(std::uint64_t seed);
+/// Runs a cluster in which a node is replaced during a partition, with a cluster name of its own or
+/// with the default one.
+std::string storm_of_replacements(std::uint64_t seed);
 /// Runs two clusters with the same cluster name and some equal node names, that meet by chance.
 std::string storm_of_strangers(std::uint64_t seed);
 /// Runs three nodes, and strangers that claim to be older lives of them: no link may end.

@@ -2,6 +2,7 @@
 // replaced: one of them keeps the name, in every order of events.
 #include "test/catch.hpp"
 #include "test/sample.hpp"
+#include "sim/mesh/name_storms.hpp"
 #include "sim/mesh/world.hpp"
 
 using namespace rollcall;
@@ -65,6 +66,13 @@ TEST_CASE(
     REQUIRE(loser.end.has_value());
     CHECK(loser.end->code == errc::name_in_use);
     CHECK(loser.lost_names.size() == 1);
+  }
+}
+
+TEST_CASE("a node that was replaced during a partition keeps its name, whatever the cluster's name") {
+  for (std::uint64_t seed = 1; seed <= rollcall::sample_of(400); ++seed) {
+    INFO("seed " << seed);
+    REQUIRE(storm_of_replacements(seed) == "");
   }
 }
 

@@ -128,6 +128,7 @@ std::vector<recording> samples() {
   claim.rank = 1'732'345'678'901'234;
   f.deltas.push_back({f.from, crdt::range{0, 1, {claim}, {}}});
   add(f);
+  out.push_back({"testify", pack_life(packet_kind::testify, {"b", {5, 6}})});
   return out;
 }
 
@@ -201,6 +202,8 @@ std::string read_packet(const opened_packet& x) {
     return life("ask_life");
   case packet_kind::vouch:
     return life("vouch");
+  case packet_kind::testify:
+    return life("testify");
   case packet_kind::complaint:
     return "complaint " + std::string{x.body};
   case packet_kind::bye:
@@ -256,7 +259,7 @@ TEST_CASE("recorded: messages of version 1 are decoded as they were") {
   CHECK(kinds
         == std::set<std::string>{"heartbeat", "pull", "state", "bye", "hello", "envelope",
                                  "refusal", "preamble", "alive", "ping", "pong", "ask_life",
-                                 "vouch", "complaint", "bye_packet"});
+                                 "vouch", "testify", "complaint", "bye_packet"});
 }
 
 TEST_CASE("recorded: write a recording", "[.][record]") {

@@ -505,8 +505,8 @@ canary(age_ends cluster/mesh/membership.cpp
         && (x.has_links() || x.inc < options_.inc))]])
 
 canary(strangers_merge cluster/mesh/names.cpp
-  [[= ctx.config.islands_merge && older_and_linked;]]
-  [[= (ctx.config.islands_merge || canary(bug::strangers_merge)) && older_and_linked;]])
+  [[if (i->second.needs_witness && !from_witness) return {};]]
+  [[if (i->second.needs_witness && !from_witness && !canary(bug::strangers_merge)) return {};]])
 
 canary(unvouched cluster/mesh/names.cpp
 [[
