@@ -37,6 +37,7 @@ struct peer_contact {
   /// say why it closes a connection.
   bool has_responded = false;
   bool is_port_closed = false; ///< The host refused the last dial, so no node runs there.
+  bool is_self = false;        ///< It stands for the peers that may still dial this node.
 };
 
 } // namespace rollcall::cluster

@@ -16,10 +16,14 @@ struct start_progress {
   bool is_sole_seed = false;     ///< All other seeds and peers, if any, refuse the connection.
 };
 
-/// Returns a function that does what `ready_check::missing` does, for one thread at a time.
-std::function<start_progress()> make_start_check(tracker, cluster_node, millis alone_after);
+/// What a node without seeds does while peers may still dial its fixed port.
+enum class without_seeds : bool { waits, serves };
 
-/// From now on, the tracker serves calls as if its node had no seeds.
+/// Returns a function that does what `ready_check::missing` does, for one thread at a time.
+std::function<start_progress()> make_start_check(tracker, cluster_node, millis alone_after,
+                                                 without_seeds);
+
+/// From now on, the tracker serves calls as if its node expected no peers.
 void stop_holding_calls(const tracker&);
 
 /// Waits as a query of that topic does, and logs it if the tracker is still not ready then.

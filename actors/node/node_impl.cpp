@@ -19,6 +19,11 @@ namespace rollcall {
 
 namespace {
 
+bool is_own_seed(const cluster_options& options) {
+  return options.seeds.empty()
+         && cluster::parse_address(options.listen, cluster::port_zero::allowed).value.port != 0;
+}
+
 expected<cluster::endpoint_config> make_endpoint_config(caf::actor_system& system,
                                                         cluster_options options) {
   if (auto wrong = actors::check_can_start(system)) return wrong;
@@ -50,6 +55,7 @@ expected<cluster::endpoint_config> make_endpoint_config(caf::actor_system& syste
   }
   // Two clusters with the default name may meet by chance.
   config.mesh.islands_merge = config.cluster_name != cluster_options{}.cluster_name;
+  config.mesh.is_own_seed = is_own_seed(config);
   return config;
 }
 
@@ -71,6 +77,7 @@ node_impl::node_impl(caf::actor_config& cfg, cluster_options options, bool stops
   node_->max_message_bytes = options.limits.max_message_bytes;
   node_->max_write_queue = options.limits.max_write_queue;
   node_->has_seeds = !options.seeds.empty();
+  node_->expects_peers = node_->has_seeds || is_own_seed(options);
   node_->link_timeout = options.timeouts.silence;
   node_->frozen_before = actors::frozen_time_of(system);
   actors::warn_of_unread_options(system.config(), options);

@@ -39,7 +39,7 @@ public:
 
   enum class stage : std::uint8_t {
     starting,
-    alone, ///< It has no seeds, or the program does not wait for them. Peers may still come.
+    alone, ///< It expects no peers, or the program does not wait for them. Peers may still come.
     ready,
   };
   enum class kind : std::uint8_t {

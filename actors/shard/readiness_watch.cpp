@@ -9,7 +9,7 @@ held_calls::stage known_stage(const tracker_state& home) noexcept {
   const auto& known = home.readiness();
   if (!home.node() || known.was_complete || known.is_ready(detail::default_alone_after))
     return held_calls::stage::ready;
-  const bool is_alone = !home.node()->has_seeds || known.is_ready(millis{0});
+  const bool is_alone = !home.node()->expects_peers || known.is_ready(millis{0});
   return is_alone ? held_calls::stage::alone : held_calls::stage::starting;
 }
 

@@ -38,6 +38,7 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   std::size_t max_message_bytes = link_limits{}.max_message_bytes;
   std::size_t max_write_queue = link_limits{}.max_write_queue;
   bool has_seeds = false;
+  bool expects_peers = false; ///< It has seeds or a fixed port, so it may have been in a cluster.
   millis link_timeout = link_timeouts{}.silence;
   millis frozen_before{0}; ///< The freezes of the process before this node was made.
 

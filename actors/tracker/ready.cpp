@@ -40,7 +40,10 @@ cluster_node node_or_own(const tracker& here, cluster_node given) {
 } // namespace
 
 std::function<actors::start_progress()> actors::make_start_check(tracker t, cluster_node n,
-                                                                 millis alone_after) {
+                                                                 millis alone_after,
+                                                                 without_seeds unseeded) {
+  if (unseeded == without_seeds::serves && n && !access::state_of(n)->has_seeds)
+    alone_after = millis{0};
   const auto start = t ? running_now(access::state_of(t)->system()) : cluster::instant{0};
   return [here = std::move(t), node = std::move(n), alone_after, ready = false,
           rules = cluster::readiness{start, alone_after}]() mutable -> start_progress {
@@ -91,7 +94,8 @@ struct ready_check::impl {
 ready_check::ready_check(tracker t, cluster_node n, millis alone_after)
     : impl_(std::make_unique<impl>()) {
   n = node_or_own(t, std::move(n));
-  impl_->check = actors::make_start_check(std::move(t), std::move(n), alone_after);
+  impl_->check = actors::make_start_check(std::move(t), std::move(n), alone_after,
+                                          actors::without_seeds::waits);
 }
 ready_check::~ready_check() = default;
 ready_check::ready_check(ready_check&&) noexcept = default;

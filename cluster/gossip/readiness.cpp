@@ -189,7 +189,8 @@ readiness_verdict readiness::evaluate(const node_snapshot& node, instant now) {
 }
 
 bool readiness::is_complete(const node_snapshot& node, instant alone_in) {
-  if (node.peers.empty()) return alone_in == instant{0}; // The program may still add its peers.
+  // The program may still add its peers, or they may dial this node.
+  if (std::ranges::all_of(node.peers, &peer_contact::is_self)) return alone_in == instant{0};
   const auto verdict = readiness{instant{0}, alone_in}.evaluate(node, instant{0});
   return verdict.ready() && verdict.skipped.empty()
          && std::ranges::any_of(node.peers, is_linked_contact);

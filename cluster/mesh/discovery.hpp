@@ -52,9 +52,9 @@ private:
   const step_context& ctx_;
   dial_planner& planner_;
   instant started_ = ctx_.now;
+  bool joined_ = ctx_.config.seeds.empty() && !ctx_.config.is_own_seed;
   /// From then on this node knows all members. It is open until the first link.
-  instant members_known_at_ = ctx_.config.seeds.empty() ? ctx_.now : instant::max();
-  bool joined_ = ctx_.config.seeds.empty();
+  instant members_known_at_ = joined_ ? ctx_.now : instant::max();
   instant explore_at_ = instant::max();
   std::map<address, departure> departed_;  ///< by the address that the peer advertised
   std::set<channel_id> lists_all_members_; ///< These peers knew the whole cluster at link-up.

@@ -22,6 +22,9 @@ struct options {
   std::string caf;                          ///< release of CAF, sent in hellos
   std::string release{oldest_peer_release}; ///< of rollcall, sent in hellos
   std::vector<cluster::address> seeds;      ///< names or numeric addresses
+  /// It has no seeds, but a fixed port, at which other nodes may know it. It starts as a node does
+  /// whose only seed is itself.
+  bool is_own_seed = false;
 
   millis tick_period{100};    ///< least time between two ticks
   backoff_bounds backoff;     ///< between attempts
@@ -37,7 +40,7 @@ struct options {
   dial_slots slots{16, 8, 32, 8}; ///< fresh, lost, seeds, hearsay
   std::size_t max_look_ups = 16;  ///< at a time; a quarter as many more for hearsay
   /// True: a younger life with links gives way to an older one that a peer vouches for. Set
-  /// it to false where unrelated clusters may meet by chance: see docs/operating/cluster.md.
+  /// it to false where unrelated clusters may meet by chance: names.hpp then demands more proof.
   bool islands_merge = true;
   /// Uses relays, and acts as one.
   bool passages = false;

@@ -72,13 +72,16 @@ std::vector<peer_contact> report_contacts(const step_context& ctx, const peer_ex
     return name != nullptr && ctx.peers.names.contains(*name)
            && !ctx.peers.names.at(*name).reason.empty() && !ctx.peers.target(x, ctx.now);
   };
+  // This node is a seed. If it has restarted, its peers are about to dial it.
+  peer_contact self{{}, ctx.config.address, contact_state::unreachable, "it is this node"};
+  self.is_self = true;
   std::vector<peer_contact> result;
+  if (ctx.config.is_own_seed) result.push_back(self);
   for (const auto& [key, x] : ctx.peers.all()) {
     auto where = ctx.peers.target(x, ctx.now);
     if (!where && x.has_responded && !x.places.empty()) where = x.places.front().where;
     if (x.name.empty() && !where) {
-      // This node is a seed. If it has restarted, its peers are about to dial it.
-      result.push_back({{}, ctx.config.address, contact_state::unreachable, "it is this node"});
+      result.push_back(self);
       continue;
     }
     auto& v = result.emplace_back(peer_contact{x.name, where ? to_string(*where) : x.told_address,

@@ -14,9 +14,10 @@
 // A node is ready when it has merged the presences that its peers had when it first heard from
 // them. It waits for as long as they keep arriving. It stops waiting for a linked peer after 20 s
 // without progress, and for a peer that it cannot connect to after 10 s; a `warning` event then
-// names that peer. A node without seeds is ready at once, and so is one whose seeds do not respond
-// for `alone_after`, since every cluster has a first node. A node is not ready if its seeds reject
-// it, or if it has no tracker in common with any peer. Once it is ready, a node stays ready.
+// names that peer. A node on port 0 without seeds is ready at once. Any other node is ready alone
+// if it has no link after `alone_after`, since every cluster has a first node. A node is not ready
+// if its seeds reject it, or if it has no tracker in common with any peer. Once it is ready, a node
+// stays ready.
 //
 // The node defaults to the tracker's own. A tracker that has none is ready at once.
 //

@@ -19,7 +19,8 @@ public:
   arrival_check(const tracker& t, const cluster_node& node, const gateway_options& options)
       : tracker_(t),
         cluster_(node),
-        readiness_(actors::make_start_check(t, node, options.alone_after)),
+        readiness_(
+            actors::make_start_check(t, node, options.alone_after, actors::without_seeds::serves)),
         node_(options.unready.target<node_readiness>()) {}
 
   /// Asks the trackers, which blocks for a moment. `gateways`: the tracker of `peer_links`.

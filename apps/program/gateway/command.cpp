@@ -141,6 +141,7 @@ int run_gateway(const std::vector<std::string>& args) {
   // Clients connect to another gateway within seconds. Until then others see them, as after a crash.
   if (!node.drain_on_terminate)
     node.drain_on_terminate = std::min(millis{10'000}, node.tracker.permdown_period);
+  if (node.cluster.seeds.empty()) node.alone_after = millis{0}; // It admits its users at once.
   options.alone_after = node.alone_after;
   options.http_passphrase = node.tls.passphrase;
   options.warned = [](const std::string& what) {

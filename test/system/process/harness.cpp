@@ -72,6 +72,10 @@ void node::start() {
                           : settings_.listen;
   std::vector<std::string> args{settings_.program, "node",     "--name",
                                 settings_.name,    "--listen", listen};
+  // Such a node is to behave as one on port 0, which waits for no peers unless it has seeds.
+  if (listen != settings_.listen && settings_.seeds.empty()
+      && !std::ranges::contains(settings_.more, "--alone-after"))
+    args.insert(args.end(), {"--alone-after", "0ms"});
   for (const auto& seed : settings_.seeds) args.insert(args.end(), {"--seed", seed});
   for (const auto* list : {&settings_.periods, &settings_.more})
     args.insert(args.end(), list->begin(), list->end());

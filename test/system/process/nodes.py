@@ -71,6 +71,9 @@ class NodeProcess:
     def __init__(self, *command, log="/dev/null", **popen_options):
         if not any(str(x).startswith("--listen") for x in command):
             command += (f"--listen=127.0.0.1:{free_port()}",)
+            # It is to behave as a node on port 0, which waits for no peers unless it has seeds.
+            if not any(str(x).startswith(("--seed", "--alone-after", "--config")) for x in command):
+                command += ("--alone-after=0ms",)
         self.log = log
         with open(log, "w", encoding="utf-8") as file:
             self.process = Process(*command, stderr=file, **popen_options)

@@ -180,8 +180,31 @@ TEST_CASE_METHOD(newcomer, "a call to all shards keeps its place while it waits 
   CHECK(late.count("room") == 0);
 }
 
-TEST_CASE_METHOD(newcomer, "a node without seeds waits for nothing") {
+TEST_CASE_METHOD(newcomer, "a node with a fixed port and no seeds waits for its peers") {
   change = [](cluster_options& given) { given.seeds.clear(); };
+  SECTION("that dial it") {
+    start();
+    CHECK(lobby.dispatch("room", number)->actors == 1);
+    CHECK(elapsed() < 4s);
+  }
+  SECTION("and is ready later, even if nobody has asked") {
+    start_first();
+    net.advance(6s);
+    CHECK(lobby.count("room") == 0);
+    CHECK(log.count("not_ready") == 0);
+  }
+  SECTION("until it is alone") {
+    start_first();
+    CHECK(lobby.async(count_msg{"room"}).get());
+    CHECK(elapsed() >= 4s);
+  }
+}
+
+TEST_CASE_METHOD(newcomer, "a node on port 0 without seeds waits for nothing") {
+  change = [](cluster_options& given) {
+    given.seeds.clear();
+    given.listen = "127.0.0.1:0";
+  };
   start_first();
   CHECK(lobby.dispatch("room", number));
   CHECK(lobby.async(topics_msg{}).get());

@@ -55,6 +55,9 @@ async function ownPorts(command, args) {
   const result = []
   for (const option of command === "gateway" ? ["--listen", "--http"] : ["--listen"])
     if (!args.includes(option) && !args.includes("--config")) result.push(option, `127.0.0.1:${await freePort()}`)
+  // Such a node is to behave as one on port 0, which waits for no peers unless it has seeds.
+  if (command === "node" && result.includes("--listen") && !args.some(x => /^--(seed|alone-after)/.test(x)))
+    result.push("--alone-after", "0ms")
   // With tokens, `metric` reads the health port.
   if (command === "gateway" && args.some(x => /^--jwt-/.test(x)) && !args.includes("--health"))
     result.push("--health", `127.0.0.1:${await freePort()}`)
