@@ -5,7 +5,7 @@
 namespace rollcall::actors {
 
 shard_directory::shard_directory(std::size_t size, const std::atomic<errc>& ended)
-    : ended_(ended), incarnations_(size), slots_(size) {
+    : ended_(ended), incarnations_(size), linked_(size), slots_(size) {
   for (auto& one : slots_) one.start.finish({}); // The tracker's own gate holds requests at first.
 }
 

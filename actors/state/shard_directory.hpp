@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/messages/call.hpp"
+#include "actors/state/linked_incarnations.hpp"
 #include "actors/state/own_incarnations.hpp"
 #include "actors/state/sync_groups.hpp"
 #include "cluster/gossip/dispatch_order.hpp"
@@ -53,6 +54,7 @@ public:
   cluster::shard_progress& progress(std::size_t shard) const { return slots_[shard].progress; }
   sync_groups& syncs() noexcept { return syncs_; }
   own_incarnations& incarnations() noexcept { return incarnations_; }
+  linked_incarnations& linked() noexcept { return linked_; }
   /// Sets the life of a shard, for `resolve`.
   void set_life(std::size_t shard, const replica_id&);
   /// Returns the shard with that life; the number of shards if there is none.
@@ -71,6 +73,7 @@ private:
   const std::atomic<errc>& ended_; ///< See `tracker_state::ended`.
   sync_groups syncs_;
   own_incarnations incarnations_;
+  linked_incarnations linked_;
   crdt::reader_gate gate_;   // of all slots
   std::mutex publishing_;    // one writer at a time uses the gate
   mutable std::mutex lives_; // guards slot::life

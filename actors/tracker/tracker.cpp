@@ -12,6 +12,7 @@
 #include "actors/shard/handler_host.hpp"
 #include "actors/shard/readiness_watch.hpp"
 #include "actors/tracker/router.hpp"
+#include "base/presence_rules.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/simulator.hpp"
 #include "rollcall/scoped.hpp"
@@ -489,6 +490,11 @@ std::size_t tracker::count_presences() const {
 
 bool tracker::is_local(const pid& who) const {
   return home_ && who.replica.name == node_name() && home_->shards().incarnations().contains(who.replica.inc);
+}
+
+bool tracker::is_reachable(const pid& who) const {
+  return running() && takes_messages(who.actor)
+         && (is_local(who) || home_->shards().linked().contains(who.replica.inc));
 }
 
 // -- state --------------------------------------------------------------------------

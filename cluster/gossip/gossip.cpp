@@ -302,6 +302,15 @@ bool gossip::is_linked(std::string_view node) const {
   return found != impl_->ctx_.peers.end() && found->second.link.up;
 }
 
+std::vector<incarnation> gossip::linked_incarnations() const {
+  std::vector<incarnation> all;
+  for (auto& [name, p] : impl_->ctx_.peers)
+    // The node of a replica is unknown if its frames have come before the link was reported.
+    if (p.link.up && p.life && (p.life->node == p.link.node || p.life->node == incarnation{}))
+      all.push_back(p.life->id.inc);
+  return all;
+}
+
 bool gossip::has_exited_in_drain(const replica_id& id) const {
   return !state().holds(id) && impl_->drains_.end_of_drain(id);
 }

@@ -319,6 +319,8 @@ public:
   /// we have those that replaced them. Otherwise says what is missing. See `op_await_drained`.
   std::string missing_drained() const;
   bool is_linked(std::string_view node) const;
+  /// Returns those of the peers' replicas whose process has a link.
+  std::vector<incarnation> linked_incarnations() const;
   /// Returns true if only the drained presences of that replica are left.
   bool has_exited_in_drain(const replica_id&) const;
   bool has_unsent_changes() const noexcept;

@@ -10,6 +10,7 @@
 #include "rollcall/error.hpp"
 #include "rollcall/format.hpp"
 #include "rollcall/lease.hpp"
+#include "rollcall/live_topic.hpp"
 #include "rollcall/messages.hpp"
 #include "rollcall/meta.hpp"
 #include "rollcall/metrics.hpp"

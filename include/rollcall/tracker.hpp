@@ -212,6 +212,11 @@ public:
   /// shard restarted. The node's name cannot tell that, since the drained presences of an earlier
   /// process have the same name. A handler may call it.
   bool is_local(const pid& who) const;
+  /// Returns false if a request to that presence would certainly not be delivered: its node has no
+  /// link or has restarted, only a drain still lists it and its tracker has stopped, or it belongs
+  /// to a lease or a browser. It cannot know that a node has begun to hang, or that the actor has
+  /// exited while its node still drains. It does not wait, and a handler may call it.
+  bool is_reachable(const pid& who) const;
 
   // -- state -------------------------------------------------------------------
   [[nodiscard]] expected<std::vector<replica_state>> replicas() const;
