@@ -125,6 +125,7 @@ struct operations {
     row_for<struct track_piece>           {by_caller, change, rejected},
     row_for<struct await_drained_msg>     {by_caller, query, rejected},
     row_for<struct count_leaving_msg>     {by_caller, query, rejected},
+    row_for<struct count_requests_msg>    {by_caller, query, rejected},
     row_for<struct service_ask>           {by_caller, dispatch, rejected, ask},
     row_for<struct prompt_dispatch>       {by_caller, dispatch, rejected, broadcast},
     row_for<struct await_answers_msg>     {by_caller, query, rejected},

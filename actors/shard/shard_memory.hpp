@@ -5,6 +5,7 @@
 #include "actors/shard/change_recorder.hpp"
 #include "actors/shard/lease_table.hpp"
 #include "actors/shard/peer_input.hpp"
+#include "actors/shard/routing/request_counts.hpp"
 #include "actors/state/node_state.hpp"
 #include "actors/state/tracker_state.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
@@ -35,6 +36,7 @@ struct shard_memory {
   actor_monitors monitors; ///< Local actors that have presences or subscriptions.
   lease_table leases;
   subscription_table subscriptions;
+  request_counts requests;
   std::optional<cluster::instant> drain_until; ///< The end of a drain, on the steady clock.
   tracker_stats before;                        ///< The counters of previous incarnations.
   replica_id publisher;                        ///< The incarnation that has published the table.

@@ -5,6 +5,7 @@
 #include "actors/messages/clock.hpp"
 #include "actors/state/node_state.hpp"
 #include "actors/state/tracker_state.hpp"
+#include "actors/shard/routing/request_counts.hpp"
 #include "actors/shard/shard_drains.hpp"
 #include "base/lost_nodes.hpp"
 #include "cluster/runtime/caf_actors.hpp"
@@ -30,6 +31,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <ranges>
 #include <set>
 #include <string>
 #include <string_view>
@@ -217,6 +219,32 @@ void add_leaving(collector& to, const tracker& t) {
            static_cast<double>(sum));
 }
 
+void add_requests(collector& to, const tracker& t) {
+  using actors::request_counts;
+  std::vector<request_counts> shards;
+  for (std::size_t shard = 0; shard < t.pool_size(); ++shard) {
+    const auto counts = actors::count_requests(t, shard);
+    // A sum without one shard would look like the reset of a counter.
+    if (!counts && code_of(counts.error()) != errc::ignored) return;
+    if (counts) shards.push_back(*counts);
+  }
+  const auto sum = [&](auto member) {
+    return std::ranges::fold_left(shards | std::views::transform(member), 0uz, std::plus{});
+  };
+  for (const auto& [result, member] : {std::pair{"ok", &request_counts::ok},
+                                       {"failed", &request_counts::failed},
+                                       {"not_delivered", &request_counts::not_delivered},
+                                       {"outcome_unknown", &request_counts::outcome_unknown}})
+    to.counter("rollcall_requests_total",
+               "asks and requests to services that this node has made; failed means that the actor "
+               "replied with an error",
+               sum(member), {{"result", result}});
+  to.gauge("rollcall_open_requests", "asks and requests to services that wait for their result",
+           static_cast<double>(sum(&request_counts::open)));
+  to.gauge("rollcall_avoided_workers", "workers that get fewer jobs because they have failed",
+           static_cast<double>(sum(&request_counts::avoided_workers)));
+}
+
 void add_identity(collector& to, const actors::node_state& node) {
   to.gauge("rollcall_cluster_info", "the name of the cluster; always 1", 1,
            {{"cluster_name", node.cluster_name}});
@@ -268,6 +296,7 @@ std::vector<metric> metrics_of(const tracker& t) {
   to.gauge("rollcall_listed_presences", "presences that lists show",
            static_cast<double>(lists.count_presences()));
   add_leaving(to, t);
+  add_requests(to, t);
   add_lost_nodes(to, *replicas);
   add_limit_usage(to, t, s, replicas->size());
   add_counters(to, s);

@@ -39,9 +39,8 @@ cluster_node node_or_own(const tracker& here, cluster_node given) {
 
 } // namespace
 
-std::function<actors::start_progress()> actors::make_start_check(tracker t, cluster_node n,
-                                                                 millis alone_after,
-                                                                 without_seeds unseeded) {
+std::function<actors::start_progress()>
+actors::make_start_check(tracker t, cluster_node n, millis alone_after, without_seeds unseeded) {
   if (unseeded == without_seeds::serves && n && !access::state_of(n)->has_seeds)
     alone_after = millis{0};
   const auto start = t ? running_now(access::state_of(t)->system()) : cluster::instant{0};

@@ -11,6 +11,7 @@
 #include "actors/state/node_state.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "actors/shard/readiness_watch.hpp"
+#include "actors/shard/routing/request_counts.hpp"
 #include "actors/tracker/router.hpp"
 #include "base/presence_rules.hpp"
 #include "cluster/runtime/caf_system.hpp"
@@ -682,6 +683,10 @@ expected<replica_infos> replicas_of(const tracker& t, std::size_t shard) {
 
 expected<std::string> missing_drained(const tracker& t, std::size_t shard) {
   return ask_shard<std::string>(t, shard, await_drained_msg{});
+}
+
+expected<request_counts> count_requests(const tracker& t, std::size_t shard) {
+  return ask_shard<request_counts>(t, shard, count_requests_msg{});
 }
 
 expected<std::size_t> count_leaving(const tracker& t, std::size_t shard) {

@@ -94,8 +94,9 @@ void name_arbiter::on_vouch_request(const step_context& ctx, channel_id channel,
                                     const named_life& asked) const {
   const auto* known = ctx.peers.find(asked.name);
   if (known != nullptr && known->link != 0 && known->link != channel && known->inc == asked.inc)
-    ctx.out.emit(send{
-        channel, pack_life(is_witness_of(asked) ? packet_kind::testify : packet_kind::vouch, asked)});
+    ctx.out.emit(
+        send{channel,
+             pack_life(is_witness_of(asked) ? packet_kind::testify : packet_kind::vouch, asked)});
 }
 
 name_arbiter::maybe_result name_arbiter::on_vouch(channel_id channel, const named_life& vouched,

@@ -99,7 +99,7 @@ private:
   contest_result finish(contest_map::iterator);
   maybe_result replace_claim(const step_context&, contest_map::iterator, name_claim);
 
-  contest_map contests_; ///< By name.
+  contest_map contests_;                 ///< By name.
   std::deque<lost_holder> lost_holders_; ///< The latest `max_peers`; empty if `islands_merge`.
   std::optional<own_name_probe> probe_;
   std::optional<instant> last_link_lost_;

@@ -340,6 +340,21 @@ tests:
       - expr: count by (alertname, cluster_name) (max_over_time(ALERTS{alertstate="firing",severity="critical"}[8m]))
         eval_time: 8m
         exp_samples: []
+  - name: many requests fail, but not a small share, a few, or a burst
+    interval: 15s
+    input_series:
+      - {series: 'rollcall_requests_total{job="rollcall",instance="many",result="ok"}', values: '0+100x60'}
+      - {series: 'rollcall_requests_total{job="rollcall",instance="many",result="failed"}', values: '0+5x60'}
+      - {series: 'rollcall_requests_total{job="rollcall",instance="many",result="not_delivered"}', values: '0+5x60'}
+      - {series: 'rollcall_requests_total{job="rollcall",instance="share",result="ok"}', values: '0+1000x60'}
+      - {series: 'rollcall_requests_total{job="rollcall",instance="share",result="failed"}', values: '0+10x60'}
+      - {series: 'rollcall_requests_total{job="rollcall",instance="few",result="failed"}', values: '0+0.1x60'}
+      - {series: 'rollcall_requests_total{job="rollcall",instance="burst",result="outcome_unknown"}', values: '0x8 500x51'}
+    promql_expr_test:
+      - expr: count by (instance) (max_over_time(ALERTS{alertname="RollcallRequestsFailing",alertstate="firing"}[15m]))
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{instance="many"}', value: 1}
   - name: a bridge fails without links or with losses, but not as a standby or in a takeover
     interval: 15s
     input_series:

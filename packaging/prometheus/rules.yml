@@ -230,6 +230,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejects clients: {{ $labels.reason }}"
           description: "The reason unauthorized means invalid tokens or missing permissions. The other reasons are limits."
+      # A few requests fail in every crash, and a single one is all of a quiet service's.
+      - alert: RollcallRequestsFailing
+        expr: >-
+          sum without (result) (increase(rollcall_requests_total{result!="ok"}[5m])) > 10
+          > 0.05 * sum without (result) (increase(rollcall_requests_total[5m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: more than 5% of the requests to the workers of {{ $labels.tracker }} fail"
+          description: "The label result of rollcall_requests_total says how. With not_delivered, workers are missing or overloaded. With outcome_unknown, they hang or crash. With failed, they reply with errors."
       - alert: RollcallGatewayOverloaded
         expr: rollcall_gateway_loop_lag_seconds > 0.25 or rate(rollcall_gateway_events_shed_total[2m]) > 0
         for: 3m
