@@ -21,7 +21,9 @@ bool is_seed_address(const step_context& ctx, const std::string& text) {
 
 void name_arbiter::link_up(const step_context& ctx, const named_life& peer) {
   contests_.erase(peer.name);
-  if (peer.inc < ctx.config.inc) return;
+  if (peer.inc < ctx.config.inc || std::ranges::contains(rivals_, peer)
+      || std::ranges::contains(lost_holders_, peer, &lost_holder::who))
+    return; // It is no new process.
   for (auto& x : lost_holders_)
     if (x.who.name == peer.name && x.who.inc < peer.inc) x.is_replaced = true;
 }
@@ -54,8 +56,12 @@ name_arbiter::maybe_result name_arbiter::on_claim(const step_context& ctx, chann
   fresh.nonce = ctx.random.next();
   fresh.deadline = ctx.now + ctx.config.times.probe;
   fresh.claimant_may_win = claim.hello.has_links() && claim.hello.inc < ctx.peer_on(holder).inc;
-  fresh.needs_witness = !ctx.config.islands_merge && !is_witness_of({name, claim.hello.inc})
-                        && !is_seed_address(ctx, claim.hello.address);
+  fresh.needs_witness = !ctx.config.islands_merge && !is_witness_of({name, claim.hello.inc});
+  fresh.holder_inc = ctx.peer_on(holder).inc;
+  if (fresh.claimant_may_win && fresh.needs_witness && is_seed_address(ctx, claim.hello.address))
+    for (const auto& [channel, other] : ctx.links)
+      if (is_seed_address(ctx, ctx.peer_on(channel).told_address)) fresh.seeds.insert(channel);
+  while (rivals_.size() > ctx.config.max_peers) rivals_.pop_front(); // `on_pong` adds one.
   if (fresh.claimant_may_win)
     for (const auto& [channel, other] : ctx.links)
       if (channel != holder && channel != claim.channel)
@@ -86,6 +92,10 @@ name_arbiter::maybe_result name_arbiter::on_pong(const std::string& name, channe
   if (i == contests_.end() || i->second.state.holder != channel || i->second.nonce != nonce)
     return {};
   i->second.state.holder_responded = true;
+  const auto& claimant = i->second.state.claim.hello;
+  if (named_life younger{name, std::max(claimant.inc, i->second.holder_inc)};
+      claimant.has_links() && !std::ranges::contains(rivals_, younger))
+    rivals_.push_back(std::move(younger));
   if (!i->second.claimant_may_win || i->second.state.claimant_vouched) return finish(i);
   return {};
 }
@@ -103,6 +113,7 @@ name_arbiter::maybe_result name_arbiter::on_vouch(channel_id channel, const name
                                                   bool from_witness) {
   const auto i = contests_.find(vouched.name);
   if (i == contests_.end() || !i->second.claimant_may_win) return {};
+  from_witness = from_witness || i->second.seeds.contains(channel);
   if (i->second.needs_witness && !from_witness) return {};
   auto& state = i->second.state;
   if (state.claim.hello.inc != vouched.inc) return {};

@@ -9,9 +9,10 @@
 // is not enough. A node that is rejected and has no working link has lost its name.
 //
 // If the cluster's name does not tell it from others, the claimant may belong to an unrelated
-// cluster. It then wins only if it is known to belong to this one: it is at the address of a seed,
-// or this node or its voucher is a *witness*. A witness has had a link to the claimant, and was
-// already running when the claimant's replacement started.
+// cluster. It then wins only if it is known to belong to this one: both it and its voucher are at
+// the addresses of seeds, or this node or the voucher is a *witness*. A witness has had a link to
+// the claimant, and was already running when the claimant's replacement started. A process that
+// this node has seen running beside its namesake is a *rival*, and never counts as a replacement.
 //
 // The arbiter only sends pings and questions. `membership` applies its results to the links.
 //
@@ -25,6 +26,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -79,6 +81,8 @@ private:
     instant deadline{0};
     bool claimant_may_win = false; ///< A voucher lets it win, even if the holder responds.
     bool needs_witness = false;    ///< Nothing here shows that the claimant is of this cluster.
+    incarnation holder_inc{};
+    std::set<channel_id> seeds; ///< If the claimant is a seed, these count as witnesses.
   };
   using contest_map = std::map<std::string, contest>;
 
@@ -101,6 +105,7 @@ private:
 
   contest_map contests_;                 ///< By name.
   std::deque<lost_holder> lost_holders_; ///< The latest `max_peers`; empty if `islands_merge`.
+  std::deque<named_life> rivals_;        ///< It keeps about the latest `max_peers`.
   std::optional<own_name_probe> probe_;
   std::optional<instant> last_link_lost_;
 };

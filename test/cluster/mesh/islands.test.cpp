@@ -76,6 +76,32 @@ TEST_CASE("a node that was replaced during a partition keeps its name, whatever 
   }
 }
 
+TEST_CASE("unrelated clusters keep their namesakes despite a stale seed or a broken link") {
+  for (std::uint64_t seed = 1; seed <= rollcall::sample_of(100); ++seed) {
+    INFO("seed " << seed);
+    world w{seed};
+    const auto apart = [](options& x) { x.islands_merge = false; };
+    const std::size_t stale_seed = seed % 2;
+    split(w, {0, 1, 2}, {3, 4, 5});
+    w.start("x", 0, {1}, apart);
+    w.start("b", 1, {1}, apart);
+    w.start("c", 2, {1}, apart);
+    w.run(10s);
+    w.start("x", 3, {4, stale_seed}, apart);
+    w.start("e", 4, {4, stale_seed}, apart);
+    w.start("f", 5, {4, stale_seed}, apart);
+    w.run(10s);
+    w.heal();
+    w.run(60s);
+    split(w, {0}, {1});
+    w.run(40s);
+    w.heal();
+    w.run(90s);
+    INFO(w.describe());
+    REQUIRE(w.living().size() == 6);
+  }
+}
+
 TEST_CASE("either a suspended node or its replacement remains, with links to all others") {
   std::size_t replaced = 0;
   for (std::uint64_t seed = 1; seed <= 300; ++seed) {
