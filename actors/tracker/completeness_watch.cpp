@@ -18,11 +18,20 @@ void completeness_watch::check() {
     return;
   const auto judge = [this, actor = self_.address()](const auto& snapshot) {
     post(caf::actor_cast<caf::actor>(actor), [this, snapshot] {
+      // A tracker that has given up on its seeds or on a peer is ready, too, so no read is early.
+      if (const auto tracker = home_.lock(); tracker && snapshot && is_ready(*snapshot))
+        tracker->readiness().has_checked_read = true;
       if (!snapshot || !is_complete(*snapshot)) return check_later();
       if (const auto tracker = home_.lock()) tracker->readiness().was_complete = true;
     });
   };
   collect_snapshot(home, *home->node(), judge, work_kind::bookkeeping);
+}
+
+bool completeness_watch::is_ready(const cluster::node_snapshot& snapshot) const {
+  const cluster::instant start{0};
+  return running_now() >= alone_at_
+         && cluster::readiness{start, millis{0}}.evaluate(snapshot, start).ready();
 }
 
 bool completeness_watch::is_complete(const cluster::node_snapshot& snapshot) const {

@@ -25,6 +25,7 @@ public:
 private:
   void check_later();
   void check();
+  bool is_ready(const cluster::node_snapshot&) const;
   bool is_complete(const cluster::node_snapshot&) const;
 
   const actor_work& owner_;

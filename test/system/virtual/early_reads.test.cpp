@@ -45,6 +45,10 @@ TEST_CASE_METHOD(restarted_reader, "reads before readiness log not_ready once") 
 TEST_CASE_METHOD(restarted_reader, "a read after readiness logs nothing") {
   SECTION("the program has waited") { REQUIRE(wait_until_ready(lobby)); }
   SECTION("nobody has asked") { net.advance(5s); }
+  SECTION("no seed responds") {
+    net.crash("b");
+    net.advance(30s);
+  }
   lobby.count("room");
   CHECK(warnings() == 0);
 }
