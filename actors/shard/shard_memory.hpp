@@ -5,7 +5,7 @@
 #include "actors/shard/change_recorder.hpp"
 #include "actors/shard/lease_table.hpp"
 #include "actors/shard/peer_input.hpp"
-#include "actors/shard/routing/request_counts.hpp"
+#include "actors/shard/request_counts.hpp"
 #include "actors/state/node_state.hpp"
 #include "actors/state/tracker_state.hpp"
 #include "actors/subscriptions/subscription_table.hpp"

@@ -5,7 +5,7 @@
 #include "actors/messages/clock.hpp"
 #include "actors/state/node_state.hpp"
 #include "actors/state/tracker_state.hpp"
-#include "actors/shard/routing/request_counts.hpp"
+#include "actors/shard/request_counts.hpp"
 #include "actors/shard/shard_drains.hpp"
 #include "base/lost_nodes.hpp"
 #include "cluster/runtime/caf_actors.hpp"

@@ -11,7 +11,7 @@
 #include "actors/state/node_state.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "actors/shard/readiness_watch.hpp"
-#include "actors/shard/routing/request_counts.hpp"
+#include "actors/shard/request_counts.hpp"
 #include "actors/tracker/router.hpp"
 #include "base/presence_rules.hpp"
 #include "cluster/runtime/caf_system.hpp"

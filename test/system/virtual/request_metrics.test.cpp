@@ -67,6 +67,18 @@ TEST_CASE_METHOD(two_sites, "nearest prefers an idle worker of its node, and els
   CHECK(done == strings{"far", "far"});
 }
 
+TEST_CASE_METHOD(two_sites, "a worker that has left does not count as avoided") {
+  add_worker("b", "w1");
+  submit(workers.any(a), fails);
+  add_worker("b", "w2");
+  CHECK(metric_of_a("rollcall_avoided_workers") == 1);
+  const auto listed = b.get_by_key("workers", "w1");
+  const auto worker = system("b").registry().get<caf::actor>((*listed.begin()).who().actor);
+  REQUIRE(b.untrack(worker, "workers", "w1"));
+  advance(1s);
+  CHECK(metric_of_a("rollcall_avoided_workers") == 0);
+}
+
 TEST_CASE_METHOD(two_sites, "the metrics count requests by result, and those that are open") {
   const auto results = [this] {
     std::vector<double> all;
