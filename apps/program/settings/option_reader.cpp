@@ -279,7 +279,10 @@ std::string option_reader::read_unknown_variable(std::string_view name) {
       names.push_back(flag.substr(0, flag.size() - file_suffix.size()));
   }
   const auto flag = flag_of(name);
-  const auto meant = flag == "help" ? std::string_view{} : nearest_name(flag, names);
+  // ROLLCALL_TLS_CA_FILE means --tls-ca, although --jwt-ca-file is spelled more like it.
+  const auto stem = std::string_view{flag}.substr(0, flag.rfind(file_suffix));
+  const auto written = std::ranges::contains(names, stem) ? stem : std::string_view{flag};
+  const auto meant = flag == "help" ? std::string_view{} : nearest_name(written, names);
   const auto variable = meant.empty() ? std::string{} : variable_of(meant);
   const auto* to = find_variable(variable);
   if (to != nullptr && to->is_guard && flag.size() > longest_common_word)

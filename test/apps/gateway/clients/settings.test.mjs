@@ -71,7 +71,7 @@ test("a misspelt variable of a guard stops the start, unlike those of Kubernetes
   const ofService = name => Object.entries({
     SERVICE_HOST: address, SERVICE_PORT: "80", SERVICE_PORT_CONFIG: "80", PORT: url, PORT_80_TCP: url, PORT_80_TCP_ADDR: address, PORT_80_TCP_PROTO: "tcp",
   }).map(([end, value]) => [`${name}_${end}`, value])
-  const others = ["URL", "KEY", "TOKEN", "GATEWAY_URL", "BACKEND_URL", "VERSION", "ORIGINS"].map(x => ["ROLLCALL_" + x, "x"])
+  const others = ["URL", "KEY", "TOKEN", "GATEWAY_URL", "BACKEND_URL", "VERSION", "ORIGINS", "TLS_CA_FILE", "HTTP_KEY_FILE"].map(x => ["ROLLCALL_" + x, "x"])
   const { status, stderr } = run(["gateway"], Object.fromEntries([...["ROLLCALL", "ROLLCALL_CONFIG", "ROLLCALL_JWT_KEY"].flatMap(ofService), ...others]))
   assert.equal(status, 0, stderr)
 })
