@@ -15,6 +15,8 @@ constexpr std::int32_t fails = -1;
 constexpr std::int32_t hangs = -2;
 
 struct two_sites : two_nodes {
+  two_sites() { REQUIRE(wait_until_ready(a)); }
+
   void add_worker(const std::string& node, const std::string& key) {
     const auto spawned = system(node).spawn([key](actor* self) -> caf::behavior {
       const auto promises = std::make_shared<std::vector<caf::response_promise>>();

@@ -94,8 +94,14 @@ TEST_CASE_METHOD(team, "ask_any tries one key of a node whose link is full") {
   hire("c", 100);
   net.pause("c");
   const auto large = caf::make_message(std::string(1'000'000, 'x'));
-  for (int i = 0; i < 16; ++i) REQUIRE(on("a").dispatch("pool", large));
+  // The reply to a request would wait for room, and the link would time out meanwhile.
+  for (int i = 0; i < 16; ++i) {
+    compat::anon_send(on("a").shard_for("pool"), dispatch_msg{"pool", large});
+    net.advance(1ms);
+  }
+  REQUIRE(on("a").stats()->dispatches_unsent == 0);
   for (int i = 0; i < 3; ++i) CHECK(on("a").ask_any<std::string>("pool", large).value() == "a");
+  CHECK(on("a").stats()->dispatches_unsent > 0);
   CHECK(on("a").stats()->dispatches_unsent <= 3);
 }
 
