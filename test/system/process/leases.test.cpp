@@ -28,6 +28,7 @@ void track_lease(node& n, const std::string& name, const std::string& key,
 
 TEST_CASE("a lease is present on all nodes while it is renewed, and absent afterwards") {
   node a({.name = "a"}), b({.name = "b", .seeds = {a.address()}});
+  REQUIRE(b.list("hall").empty()); // It waits for readiness, which may outlast the short lease.
   track_lease(a, "device", "sensor", "1s");
   track_lease(a, "other", "lamp");
   CHECK(eventually([&] { return b.list("hall") == keys{"lamp", "sensor"}; }));

@@ -143,12 +143,12 @@ TEST_CASE("what Kubernetes sets for a service called rollcall is a warning, as "
 }
 
 TEST_CASE("a secret can be in the environment, and no program repeats it") {
-  const std::string secret = "a secret of 32 bytes # 'quoted' ";
+  const std::string secret = "a secret of 33 bytes, # 'quoted' ";
   const std::string token = // of that secret, until 2100
       "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9."
       "eyJzdWIiOiJhZGEiLCJleHAiOjQxMDI0NDQ4MDAsInRvcGljcyI6eyIqIjpbInJlYWQiXX19"
       "."
-      "nyk8NgH4is7amfvq20iCGZqgy6ko1rJ_ICjOFyvUs-4";
+      "8AZ5PnN91UCMp8oE1jdpe9ZfHvLzUmoyhIX4iCszyBM";
   const variables set{{"ROLLCALL_JWT_SECRET", secret}, {"ROLLCALL_HTTP", "127.0.0.1:0"}};
   const auto log = in_folder("log");
   {
