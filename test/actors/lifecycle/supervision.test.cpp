@@ -44,14 +44,15 @@ TEST_CASE("a killed tracker or node can be spawned again inside its monitor, 100
   options.listen = rollcall::find_node(node)->listen();
   auto lobby = sys.spawn<tracker_impl>(tracker_options{}, node);
   const auto spawn_tracker = [&] { lobby = sys.spawn<tracker_impl>(tracker_options{}, node); };
+  // The shards reply to `stats_msg` at once. A query would wait for the peers of a fixed port.
   for (int i = 0; i < 1000; ++i) {
     kill_and_respawn(lobby, spawn_tracker);
-    REQUIRE(ask<rollcall::count_reply>(sys, lobby, rollcall::count_msg{"room"}));
+    REQUIRE(ask<rollcall::stats_reply>(sys, lobby, rollcall::stats_msg{}));
     kill_and_respawn(node, [&] {
       node = sys.spawn<node_impl>(options);
       spawn_tracker();
     });
-    REQUIRE(ask<rollcall::count_reply>(sys, lobby, rollcall::count_msg{"room"}));
+    REQUIRE(ask<rollcall::stats_reply>(sys, lobby, rollcall::stats_msg{}));
   }
 }
 
