@@ -280,7 +280,10 @@ test("the page's socket reconnects when a heartbeat is not answered", async t =>
   const { Socket } = await import("data:text/javascript," + encodeURIComponent(source))
   const beats = [], all = [], { setInterval, clearInterval, WebSocket: real } = globalThis
   t.after(() => Object.assign(globalThis, { setInterval, clearInterval, WebSocket: real }))
-  globalThis.setInterval = beat => beats.push(beat)
+  let elapsed = 0
+  const { now } = Date
+  t.mock.method(Date, "now", () => now() + elapsed)
+  globalThis.setInterval = (beat, interval) => beats.push(() => { elapsed += interval; beat() })
   globalThis.clearInterval = () => {}
   globalThis.WebSocket = class {
     static OPEN = 1
