@@ -59,7 +59,7 @@ TEST_CASE("a sign of life takes one byte, and three with the usual time until th
   CHECK(!read_alive("\x80"));
 }
 
-constexpr std::string_view packet_letters = "hwurlpqfbdmkavcnte";
+constexpr std::string_view packet_letters = "hwurlpqfbdmkavycnte";
 
 TEST_CASE("a packet is unknown unless its first byte names a kind") {
   CHECK(open_packet("").kind == packet_kind::unknown);
