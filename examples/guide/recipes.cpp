@@ -1,6 +1,10 @@
 // The program of docs/cpp/keys.md. It sends jobs to a typed service, asks its workers without their
-// type, lets two sessions claim a key, and takes a worker out of service.
+// type, lets two sessions claim a key, and takes a worker out of service. It also lists the workers
+// through readers, as a process without a tracker does.
+#include "or_exit.hpp"
+
 #include <caf/all.hpp>
+#include <caf/io/middleman.hpp>
 #include <fmt/format.h>
 
 #include <rollcall/rollcall.hpp>
@@ -84,6 +88,32 @@ void retire(const worker_actor& one) {
   self->wait_for(one);
 }
 
+void list_workers(caf::actor_system& system, const rc::reader_actor& reader) {
+  const auto print_keys = [](const rc::presences_reply& reply) {
+    for (const auto& p : reply.presences) fmt::print("the client sees {}\n", p.key);
+  };
+  const caf::scoped_actor self{system};
+  rc::send_request(self, reader, rc::list_msg{"workers"}).receive(print_keys, fail);
+}
+
+/// This process is not a member of the cluster.
+void plain_client(std::uint16_t port) {
+  rc::config cfg;
+  caf::actor_system system{cfg};
+  list_workers(system,
+               or_exit(system.middleman().remote_actor<rc::reader_actor>("127.0.0.1", port)));
+}
+
+/// This process is a member of the cluster, but stores no presences.
+void node_client(const std::string& seed) {
+  rc::config cfg;
+  caf::actor_system system{cfg};
+  const rc::cluster_options options{.node_name = "c", .seeds = {seed}};
+  const auto node = or_exit(rc::find_node(system.spawn<rc::node_impl>(options)));
+  while (or_exit(node.stats()).links_up == 0) std::this_thread::sleep_for(10ms);
+  list_workers(system, or_exit(node.find_reader("a", "jobs")));
+}
+
 int main() {
   rc::config config_a;
   rc::config config_b;
@@ -97,6 +127,9 @@ int main() {
   while (jobs_a->count("workers") == 0) std::this_thread::yield();
 
   const auto seed = rc::find_node(node_a)->listen();
+  plain_client(or_exit(a.middleman().publish(jobs_a->reader(), 0, "127.0.0.1")));
+  node_client(seed);
+
   const auto node = b.spawn<rc::node_impl>(rc::cluster_options{.node_name = "b", .seeds = {seed}});
   const auto jobs = rc::find_tracker(b.spawn<rc::tracker_impl>(options, node));
   if (!jobs) return 1;
