@@ -1,8 +1,6 @@
 // The program of docs/cpp/keys.md. It sends jobs to a typed service, asks its workers without their
 // type, lets two sessions claim a key, and takes a worker out of service. It also lists the workers
 // through readers, as a process without a tracker does.
-#include "or_exit.hpp"
-
 #include <caf/all.hpp>
 #include <caf/io/middleman.hpp>
 #include <fmt/format.h>
@@ -88,20 +86,20 @@ void retire(const worker_actor& one) {
   self->wait_for(one);
 }
 
-void list_workers(caf::actor_system& system, const rc::reader_actor& reader) {
+void list_workers(caf::actor_system& system, const caf::expected<rc::reader_actor>& reader) {
+  if (!reader) return print_failure(reader.error());
   const auto print_keys = [](const rc::presences_reply& reply) {
     for (const auto& p : reply.presences) fmt::print("the client sees {}\n", p.key);
   };
   const caf::scoped_actor self{system};
-  rc::send_request(self, reader, rc::list_msg{"workers"}).receive(print_keys, fail);
+  rc::send_request(self, *reader, rc::list_msg{"workers"}).receive(print_keys, print_failure);
 }
 
 /// This process is not a member of the cluster.
 void plain_client(std::uint16_t port) {
   rc::config cfg;
   caf::actor_system system{cfg};
-  list_workers(system,
-               or_exit(system.middleman().remote_actor<rc::reader_actor>("127.0.0.1", port)));
+  list_workers(system, system.middleman().remote_actor<rc::reader_actor>("127.0.0.1", port));
 }
 
 /// This process is a member of the cluster, but stores no presences.
@@ -109,9 +107,11 @@ void node_client(const std::string& seed) {
   rc::config cfg;
   caf::actor_system system{cfg};
   const rc::cluster_options options{.node_name = "c", .seeds = {seed}};
-  const auto node = or_exit(rc::find_node(system.spawn<rc::node_impl>(options)));
-  while (or_exit(node.stats()).links_up == 0) std::this_thread::sleep_for(10ms);
-  list_workers(system, or_exit(node.find_reader("a", "jobs")));
+  const auto node = rc::find_node(system.spawn<rc::node_impl>(options));
+  if (!node) return print_failure(node.error());
+  for (auto stats = node->stats(); stats && stats->links_up == 0; stats = node->stats())
+    std::this_thread::sleep_for(10ms);
+  list_workers(system, node->find_reader("a", "jobs"));
 }
 
 int main() {
@@ -127,7 +127,9 @@ int main() {
   while (jobs_a->count("workers") == 0) std::this_thread::yield();
 
   const auto seed = rc::find_node(node_a)->listen();
-  plain_client(or_exit(a.middleman().publish(jobs_a->reader(), 0, "127.0.0.1")));
+  const auto port = a.middleman().publish(jobs_a->reader(), 0, "127.0.0.1");
+  if (!port) return 1;
+  plain_client(*port);
   node_client(seed);
 
   const auto node = b.spawn<rc::node_impl>(rc::cluster_options{.node_name = "b", .seeds = {seed}});

@@ -115,7 +115,7 @@ TEST_CASE_METHOD(logged_room, "change_log: each visit keeps its place, however m
   for (const std::string key : {"a", "b", "c", "d", "e", "f", "g"}) {
     join(key);
     leave(key);
-    expected += "+" + key + ";-" + key + ":ended ";
+    expected.append("+").append(key).append(";-").append(key).append(":ended ");
   }
   expected.back() = ';';
   CHECK(text(0, 14) == expected);

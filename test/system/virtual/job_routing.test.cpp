@@ -129,7 +129,7 @@ struct office {
   }
   const job& finish(const job& one) {
     REQUIRE(net.run_until([&] { return one.result.has_value(); }));
-    return one;
+    return one; // NOLINT(bugprone-return-const-ref-from-parameter): it is an element of `jobs`
   }
   auto failures() const { return std::ranges::count(jobs, false, &job::has_succeeded); }
 

@@ -58,9 +58,10 @@ struct three_nodes {
   caf::actor echo(const std::string& node) {
     return spawn(node, [](actor*) { return caf::behavior{[](std::int32_t x) { return x; }}; });
   }
-  caf::actor enter(const std::string& node, const char* topic, const char* key, meta data = {}) {
+  caf::actor enter(const std::string& node, const char* topic, const char* key,
+                   const meta& data = {}) {
     auto user = echo(node);
-    REQUIRE(on(node).track(user, topic, key, std::move(data)));
+    REQUIRE(on(node).track(user, topic, key, data));
     net.advance(1s);
     return user;
   }

@@ -105,7 +105,7 @@ private:
 
   void disturb(const process& home, std::uint64_t jobs) {
     for (; jobs != 0; --jobs)
-      compat::anon_send(handle(broken_, home), std::uint64_t{random_.below(broken_worker::deeds)});
+      compat::anon_send(handle(broken_, home), random_.below(broken_worker::deeds));
   }
   void flood(const process& home) {
     const auto to = watched(home, broken_.any(offices_.at(&home).desk));
