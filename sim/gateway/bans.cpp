@@ -187,7 +187,10 @@ private:
   void watch_start(const std::shared_ptr<gateway_host>& x) {
     if (!x->running() || stage_.now() >= started_at_.at(x.get()) + ban_judge::max_start_wait)
       return;
-    for (auto& who : users_) who.create_lease(x, room_names[0]);
+    for (auto& who : users_) {
+      who.create_lease(x, room_names[0]);
+      if (users_search_) who.try_another_gateway();
+    }
     if (!x->ready()) stage_.after(100ms, [this, x] { watch_start(x); });
   }
 
@@ -290,6 +293,7 @@ private:
   const int max_skew_ = stage_.chance.pick({0, 50, 3000, 60'000}); ///< in milliseconds
   const bool loses_files_ = stage_.chance.chance(.3);
   const bool has_jumps_ = stage_.variant.chance(.5);
+  const bool users_search_ = stage_.variant.chance(.5);
   gateway::gateway_options options_;
   gateway::load_limits capacity_;
   std::vector<std::shared_ptr<gateway_host>> all_hosts_; ///< also those that have ended

@@ -55,6 +55,14 @@ void intruder::act() {
   }
 }
 
+void intruder::try_another_gateway() {
+  if (!open_ || !connection_->home()->ready()) return;
+  connection_->close();
+  open_ = false;
+  channels_.clear();
+  connect();
+}
+
 void intruder::join_all() {
   for (const auto& topic : room_names)
     if (open_ && !channels_.contains(topic)) join(topic);

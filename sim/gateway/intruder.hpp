@@ -21,6 +21,8 @@ public:
   const std::string& key() const noexcept { return key_; }
   /// Does one thing, which she draws.
   void act();
+  /// Leaves a gateway that is ready, and connects again at once, in search of one that is starting.
+  void try_another_gateway();
   /// Joins the rooms that she is not in.
   void join_all();
   /// Asks that gateway for a lease, if she has a token.
