@@ -54,9 +54,9 @@ public:
     friend live_topic;
     struct by_ref {
       using is_transparent = void;
-      static const rollcall::ref& of(const entry& x) { return x.ref; }
-      static const rollcall::ref& of(const rollcall::ref& x) { return x; }
-      bool operator()(const auto& x, const auto& y) const { return of(x) < of(y); }
+      bool operator()(const entry& x, const entry& y) const { return x.ref < y.ref; }
+      bool operator()(const entry& x, const rollcall::ref& y) const { return x.ref < y; }
+      bool operator()(const rollcall::ref& x, const entry& y) const { return x < y.ref; }
     };
 
     std::set<entry, by_ref> entries_;
