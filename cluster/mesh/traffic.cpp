@@ -43,12 +43,13 @@ std::uint64_t wire_limit_for(std::size_t limit, std::size_t max_write_queue) noe
 
 } // namespace
 
-bool dispatch_backlog::take(std::size_t size, std::size_t limit,
-                            std::size_t max_write_queue) noexcept {
-  const auto wire_limit = wire_limit_for(limit, max_write_queue);
+bool dispatch_backlog::take(std::size_t size, std::size_t limit, std::size_t max_write_queue,
+                            std::size_t reserve) noexcept {
+  const auto wire_limit = wire_limit_for(limit, max_write_queue) + reserve;
   const auto awaited = taken_ - std::min(taken_, done_ + deferred_bytes_);
   const auto payloads = awaited + size;
-  if (awaited != 0 && (payloads > limit || payloads + overhead_bytes_ > wire_limit)) return false;
+  if (awaited != 0 && (payloads > limit + reserve || payloads + overhead_bytes_ > wire_limit))
+    return false;
   taken_ += size;
   return true;
 }

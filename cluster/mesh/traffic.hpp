@@ -100,8 +100,9 @@ public:
   };
 
   /// Adds a payload. Returns false, and adds nothing, if it would exceed a limit. If the backlog is
-  /// empty, any size is accepted.
-  bool take(std::size_t size, std::size_t limit, std::size_t max_write_queue = 0) noexcept;
+  /// empty, any size is accepted. `reserve` raises each limit for this payload.
+  bool take(std::size_t size, std::size_t limit, std::size_t max_write_queue = 0,
+            std::size_t reserve = 0) noexcept;
   /// Adds the headers and the stamp of the payloads that were taken since the previous call.
   void add_overhead(std::size_t size);
   /// Returns true if the payloads that were taken since the previous call need no acknowledgement
