@@ -106,6 +106,39 @@ TEST_CASE("ask_all: other messages get a turn between its batches") {
   CHECK(heard.get().at(5) == "other");
 }
 
+TEST_CASE("an overloaded shard rejects the asks of a flooded topic, and serves its neighbor") {
+  std::atomic<bool> is_slow{true};
+  std::atomic<std::size_t> flooded_failed{0}, healthy_failed{0}, healthy_ended{0};
+  test_system system;
+  const auto jobs = system.started({}, scripted_handler({.diff = [&](const auto&, const auto&) {
+                                     if (is_slow) std::this_thread::sleep_for(50ms);
+                                   }}));
+  const auto worker = system.get().spawn([] { return caf::behavior{[](std::int32_t) {}}; });
+  system.adopt(worker);
+  for (const auto* topic : {"flooded", "healthy"}) REQUIRE(jobs.track(worker, topic, "w"));
+  const auto ask = [&](const char* topic, auto done) {
+    REQUIRE(jobs.async(rollcall::ask_msg{topic, "w", caf::make_message(std::int32_t{0}), 60'000},
+                       done));
+  };
+  std::size_t sent = 0;
+  CHECK(eventually([&] {
+    for (int i = 0; i < 10; ++i)
+      ask("flooded", [&](const auto& reply) { flooded_failed += reply ? 0 : 1; });
+    ++sent;
+    ask("healthy", [&](const auto& reply) {
+      healthy_failed += reply ? 0 : 1;
+      ++healthy_ended;
+    });
+    // The handler stands for the CPU time of a flood.
+    static_cast<void>(jobs.async(rollcall::update_msg{worker.address(), "flooded", "w", {}},
+                                 [](const auto& /*reply*/) {}));
+    return flooded_failed > 200;
+  }));
+  is_slow = false;
+  CHECK(eventually([&] { return healthy_ended == sent; }));
+  CHECK(healthy_failed == 0);
+}
+
 TEST_CASE("service: an overloaded shard serves the jobs that were sent without a request") {
   using job_actor = rollcall::compat::typed_actor<caf::result<void>(std::string)>;
   std::atomic<bool> is_slow{true};
