@@ -41,10 +41,11 @@ cluster_node node_or_own(const tracker& here, cluster_node given) {
 
 std::function<actors::start_progress()>
 actors::make_start_check(tracker t, cluster_node n, millis alone_after, without_seeds unseeded) {
-  if (unseeded == without_seeds::serves && n && !access::state_of(n)->has_seeds)
-    alone_after = millis{0};
+  // This exception is the caller's alone, so the tracker goes on holding the calls of others.
+  const bool is_exempt = unseeded == without_seeds::serves && n && !access::state_of(n)->has_seeds;
+  if (is_exempt) alone_after = millis{0};
   const auto start = t ? running_now(access::state_of(t)->system()) : cluster::instant{0};
-  return [here = std::move(t), node = std::move(n), alone_after, ready = false,
+  return [here = std::move(t), node = std::move(n), alone_after, is_exempt, ready = false,
           rules = cluster::readiness{start, alone_after}]() mutable -> start_progress {
     if (!ready && !here.running()) return {"the tracker has ended"};
     ready = ready || !node;
@@ -66,7 +67,7 @@ actors::make_start_check(tracker t, cluster_node n, millis alone_after, without_
     };
     auto verdict = find_missing(rules, home, snapshot, state);
     ready = verdict.ready();
-    if (ready && home.node().get() == &state) home.readiness().set_ready(alone_after);
+    if (ready && !is_exempt && home.node().get() == &state) home.readiness().set_ready(alone_after);
     return {std::move(verdict.missing), verdict.cause == cluster::obstacle::peers,
             verdict.cause == cluster::obstacle::configuration,
             snapshot && std::ranges::all_of(snapshot->peers, is_no_running_peer)};
