@@ -18,6 +18,8 @@ namespace rollcall::gateway::ban_file {
 namespace {
 
 constexpr std::size_t max_readable_bytes = 100; // Some file systems allow only 143 in a name.
+constexpr std::string_view name_prefix = "bans-";
+constexpr auto suffix_bytes = std::string_view{"-01234567.jsonl"}.size();
 constexpr std::string_view blank_space = " \t\r";
 
 std::string readable_name(std::string text) {
@@ -28,13 +30,24 @@ std::string readable_name(std::string text) {
   return text;
 }
 
+/// Returns the text with each of its hyphens as itself, and as an underscore.
+std::vector<std::string> with_underscores(const std::string& text) {
+  constexpr std::size_t max_spellings = 4096; // That suffices for twelve hyphens.
+  std::vector all{text};
+  for (auto i = text.find('-'); i != std::string::npos && all.size() < max_spellings;
+       i = text.find('-', i + 1))
+    for (std::size_t k = 0, known = all.size(); k < known; ++k)
+      all.emplace_back(std::string{all[k]})[i] = '_';
+  return all;
+}
+
 /// Returns the addresses that `readable_name` may have turned into this text.
 std::vector<std::string> addresses_named(std::string text) {
   const auto port = text.rfind('-');
   if (port == std::string::npos) return {std::move(text)};
   text[port] = ':';
+  if (port < 2 || text.front() != '-' || text[port - 1] != '-') return with_underscores(text);
   std::vector all{text};
-  if (port < 2 || text.front() != '-' || text[port - 1] != '-') return all;
   std::ranges::replace(text, '-', ':'); // IPv6
   text.front() = '[';
   text[port - 1] = ']';
@@ -106,13 +119,12 @@ std::string name_of(const owner& x) {
   const auto address = x.address.ends_with(":0") ? x.address + " " + x.tracker : x.address;
   const auto readable = readable_name(x.cluster + "-" + address).substr(0, max_readable_bytes);
   const auto hash = static_cast<std::uint32_t>(stable_hash(address, stable_hash(x.cluster, 0)));
-  return fmt::format("bans-{}-{:08x}.jsonl", readable, hash);
+  return fmt::format("{}{}-{:08x}.jsonl", name_prefix, readable, hash);
 }
 
 // The name of the cluster "chat" also begins that of "chat-eu", so only the hash can tell.
 bool is_of_cluster(std::string_view name, const owner& own) {
-  constexpr auto suffix_bytes = std::string_view{"-01234567.jsonl"}.size();
-  const auto prefix = "bans-" + readable_name(own.cluster) + "-";
+  const auto prefix = std::string{name_prefix} + readable_name(own.cluster) + "-";
   if (!name.starts_with(prefix) || name.size() < prefix.size() + suffix_bytes) return false;
   const auto text = name.substr(prefix.size(), name.size() - prefix.size() - suffix_bytes);
   auto candidates = addresses_named(std::string{text});
@@ -122,6 +134,12 @@ bool is_of_cluster(std::string_view name, const owner& own) {
   return std::ranges::any_of(candidates, [&](const std::string& address) {
     return name_of({own.cluster, own.tracker, address}) == name;
   });
+}
+
+bool may_be_of_cluster(std::string_view name, const owner& own) {
+  const auto cluster = readable_name(own.cluster + "-").substr(0, max_readable_bytes);
+  return name.size() == name_prefix.size() + max_readable_bytes + suffix_bytes
+         && name.starts_with(std::string{name_prefix} + cluster) && name.ends_with(".jsonl");
 }
 
 std::string lines_of(const std::vector<ban_record>& all) {

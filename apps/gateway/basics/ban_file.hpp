@@ -26,6 +26,8 @@ struct owner {
 std::string name_of(const owner&);
 /// Returns true if the owner would have given its file that name at some address.
 bool is_of_cluster(std::string_view name, const owner&);
+/// Returns true if the name was cut, and may be one of the owner's. Its hash cannot be checked.
+bool may_be_of_cluster(std::string_view name, const owner&);
 
 std::string lines_of(const std::vector<ban_record>&);
 /// Adds the tracker's name to each of those lines. Gateways of two trackers have different bans.

@@ -20,14 +20,15 @@ std::string read_saved_bans(const std::filesystem::path& path, Read read) {
   return read(file) ? "" : "it is damaged, or of a later release";
 }
 
-std::set<std::filesystem::path> find_other_ban_files(const engine& gateway, const ban_disk& disk) {
+std::set<std::filesystem::path> find_other_ban_files(const engine& gateway, const ban_disk& disk,
+                                                     decltype(&ban_file::is_of_cluster) is_wanted) {
   std::set<std::filesystem::path> found;
   const auto directory = disk.path().parent_path();
   std::error_code error, ignored;
   for (std::filesystem::directory_iterator i{directory, error}, end; !error && i != end;
        i.increment(error)) {
     const auto name = i->path().filename();
-    if (name != disk.path().filename() && ban_file::is_of_cluster(name.string(), disk.owner())
+    if (name != disk.path().filename() && is_wanted(name.string(), disk.owner())
         && i->is_regular_file(ignored))
       found.insert(i->path());
   }
@@ -40,7 +41,7 @@ std::set<std::filesystem::path> find_other_ban_files(const engine& gateway, cons
 
 /// Such a file may be another user's, so it does not stop the start.
 void adopt_other_ban_files(engine& gateway, ban_disk& disk) {
-  for (const auto& path : find_other_ban_files(gateway, disk)) {
+  for (const auto& path : find_other_ban_files(gateway, disk, ban_file::is_of_cluster)) {
     const auto why = read_saved_bans(path, [&](std::istream& file) {
       return gateway.banning.adopt(file, path.string(), disk.owner().tracker);
     });
@@ -54,11 +55,24 @@ void adopt_other_ban_files(engine& gateway, ban_disk& disk) {
 }
 
 void warn_of_other_ban_files(const engine& gateway, const ban_disk& disk) {
-  if (const auto others = find_other_ban_files(gateway, disk); !others.empty())
+  if (const auto others = find_other_ban_files(gateway, disk, ban_file::is_of_cluster);
+      !others.empty())
     gateway.warn(fmt::format("the gateway starts without the bans in {}, which were saved at "
                              "another address: if they are its own, start it with "
                              "--state-directory {}",
                              others.begin()->string(), disk.path().parent_path().string()));
+}
+
+/// The bans of an unrelated cluster must not be merged, so only the operator can decide.
+void warn_of_doubtful_ban_files(const engine& gateway, const ban_disk& disk) {
+  const auto is_doubtful = [](std::string_view name, const ban_file::owner& own) {
+    return ban_file::may_be_of_cluster(name, own) && !ban_file::is_of_cluster(name, own);
+  };
+  for (const auto& path : find_other_ban_files(gateway, disk, is_doubtful))
+    gateway.warn(fmt::format("the gateway starts without the bans in {}, whose name is too long to "
+                             "tell its cluster: if they are its own, stop it, and rename that file "
+                             "to {}",
+                             path.string(), disk.path().filename().string()));
 }
 
 } // namespace
@@ -83,6 +97,7 @@ problem restore_saved_bans(engine& gateway, ban_disk& disk) {
                  + ": give --state-directory a directory that the gateway can write to");
     return {};
   }
+  if (!has_own_file) warn_of_doubtful_ban_files(gateway, disk);
   if (disk.is_directory_given())
     adopt_other_ban_files(gateway, disk);
   else if (!has_own_file)

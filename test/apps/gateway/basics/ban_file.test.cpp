@@ -12,7 +12,7 @@ using rollcall::gateway::ban_record;
 TEST_CASE("ban file: its name tells the cluster, at any address") {
   const std::string address =
       GENERATE("127.0.0.1:4000", "localhost:80", "web-1.example.org:4000", "[::]:4000", "[::1]:0",
-               "[2001:db8::7]:4000", "[fe80::1%eth0]:4000", "0.0.0.0:0");
+               "[2001:db8::7]:4000", "[fe80::1%eth0]:4000", "0.0.0.0:0", "my_app-web_1:4000");
   const ban_file::owner own{"chat", "main_hall", "127.0.0.1:1"};
   const auto name_in = [&](const char* cluster) {
     return ban_file::name_of({cluster, own.tracker, address});

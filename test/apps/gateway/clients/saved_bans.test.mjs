@@ -201,6 +201,25 @@ test("in a directory that was given, bans and lifts follow a gateway to another 
   })
 })
 
+test("a gateway names a file whose name was cut, and restores its bans after the step that it gives", async t => {
+  const directory = newStateDirectory(), ports = [await freePort(), await freePort()]
+  const start = async port => {
+    const a = await Program.start(["--name", "a", "--cluster-name", "c".repeat(95), "--http", `127.0.0.1:${port}`, "--state-directory", directory])
+    t.after(() => a.kill())
+    return a
+  }
+  let a = await start(ports[0])
+  await ban(a, "ada")
+  await a.stop()
+  a = await start(ports[1])
+  const step = /without the bans in (\S+), whose name is too long.* rename that file to (bans-[\w.-]+\.jsonl)/
+  await until(() => step.test(a.log), "the warning")
+  await a.stop()
+  const [, from, to] = a.log.match(step)
+  renameSync(from, `${directory}/${to}`)
+  assert.equal(await banned(await start(ports[1])), "ada")
+})
+
 test("in the default directory, a gateway without a file only warns of another one", async t => {
   const variables = { STATE_DIRECTORY: "", XDG_STATE_HOME: newStateDirectory() }
   const ports = [await freePort(), await freePort()], seen = []
