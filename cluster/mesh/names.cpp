@@ -94,7 +94,7 @@ name_arbiter::maybe_result name_arbiter::on_pong(const std::string& name, channe
   i->second.state.holder_responded = true;
   const auto& claimant = i->second.state.claim.hello;
   if (named_life younger{name, std::max(claimant.inc, i->second.holder_inc)};
-      claimant.has_links() && !std::ranges::contains(rivals_, younger))
+      i->second.needs_witness && claimant.has_links() && !std::ranges::contains(rivals_, younger))
     rivals_.push_back(std::move(younger));
   if (!i->second.claimant_may_win || i->second.state.claimant_vouched) return finish(i);
   return {};
