@@ -29,7 +29,8 @@ add_test(NAME wrong_calls COMMAND_EXPAND_LISTS
          COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -fsyntax-only -DWRONG_CALLS
                  "-I$<JOIN:$<TARGET_PROPERTY:keys_worker,INCLUDE_DIRECTORIES>,;-I>"
                  ${CMAKE_CURRENT_SOURCE_DIR}/wrong_calls.cpp)
-set(diagnostics "warning[^\n]*nodiscard" "warning[^\n]*nodiscard" "error[^\n]*deleted[^\n]*begin"
+set(diagnostics "warning[^\n]*nodiscard" "warning[^\n]*nodiscard" # of the gateway
+                "warning[^\n]*nodiscard" "warning[^\n]*nodiscard" "error[^\n]*deleted[^\n]*begin"
                 "error[^\n]*deleted[^\n]*lower_bound" "error[^\n]*deleted[^\n]*upper_bound"
                 "error[^\n]*a typed follower needs" "error[^\n]*a typed subscriber needs"
                 "error[^\n]*a typed claimer needs")
