@@ -3,6 +3,7 @@
 // once.
 //
 //     rollcall_service_bench [virtual | hung]    only the exact figures, or only the last one
+//     rollcall_service_bench live                a read of a `live_topic` beside one of a std::map
 #include "cluster/runtime/caf_actors.hpp"
 
 #include <fmt/format.h>
@@ -305,12 +306,64 @@ void measure_in_virtual_time() {
   measure_wait();
 }
 
+struct agent {
+  std::string name;
+  std::int64_t chats = 0;
+};
+
+template <class Inspector>
+auto inspect(Inspector& f, agent& x) {
+#if CAF_MAJOR_VERSION >= 1
+  return f.object(x).fields(f.field("name", x.name), f.field("chats", x.chats));
+#else
+  return f(x.name, x.chats);
+#endif
+}
+
+/// Sums one field of 5,000 entries.
+void measure_live_topic() {
+  testing::cluster net{1, 1, [](caf::actor_system& system, const cluster_options& /*options*/) {
+                         system.spawn<tracker_impl>(tracker_options{.name = "lobby"});
+                       }};
+  const auto lobby = *find_tracker(net.system("a"), "lobby");
+  live_topic<agent> live;
+  const auto board = net.system("a").spawn([&](caf::event_based_actor* self) {
+    live = live_topic<agent>{self, lobby, "agents"};
+    return caf::behavior{[&](const diff_msg& diff) { live.apply(diff); }};
+  });
+  // Both grow one entry at a time, as a list does whose users come one by one.
+  std::map<std::string, agent> plain;
+  for (std::int64_t i = 0; i < 5000; ++i) {
+    const auto key = fmt::format("agent-{}", i * 7919 % 5000);
+    const auto tracked = lobby.track(board, "agents", key, meta::from(plain[key] = {key, 1}));
+    if (!tracked) give_up(tracked.error());
+    net.advance(0s);
+  }
+  std::int64_t sum = 0;
+  std::vector<double> ratios;
+  for (int round = 0; round < 15; ++round) {
+    const auto of_live = cpu_seconds_of([&] {
+      for (int i = 0; i < 500; ++i)
+        for (const auto& [key, devices] : live) sum += devices.front().value.chats;
+    });
+    const auto of_plain = cpu_seconds_of([&] {
+      for (int i = 0; i < 500; ++i)
+        for (const auto& [key, value] : plain) sum -= value.chats;
+    });
+    ratios.push_back(of_live / of_plain);
+  }
+  if (sum != 0) give_up(make_error(errc::ignored, "the live topic differs from the map"));
+  std::ranges::sort(ratios);
+  fmt::print("one field of 5,000 entries, live_topic to std::map: ratio {:.2f}\n", ratios[7]);
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
   const std::string_view only = argc > 1 ? argv[1] : "";
+  if (argc == 2 && only == "live") return measure_live_topic(), 0;
   if (argc > 2 || (!only.empty() && only != "virtual" && only != "hung"))
-    return fmt::print(stderr, "usage: rollcall_service_bench [virtual | hung]\n"), 2;
+    return fmt::print(stderr, "usage: rollcall_service_bench [virtual | hung | live]\n"), 2;
   if (only.empty()) measure_cpu_time();
   if (only != "hung") measure_in_virtual_time();
   if (only != "virtual") measure_hung_workers();
