@@ -30,7 +30,7 @@
 
 namespace rollcall::compat {
 
-/// Returns "0.17". Two middlemen understand each other only if this is equal.
+/// Returns "0.17", for messages. The version of BASP decides whether two middlemen can link.
 inline std::string caf_release() {
   return std::to_string(CAF_MAJOR_VERSION) + "." + std::to_string(CAF_MINOR_VERSION);
 }

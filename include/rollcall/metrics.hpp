@@ -5,8 +5,7 @@
 //     all.insert(all.end(), links.begin(), links.end());
 //     answer(rollcall::to_text(all));                  // GET /metrics
 //
-// For prometheus-cpp see rollcall/prometheus.hpp. docs/reference/metrics.md explains each metric
-// and what to do when it changes.
+// For prometheus-cpp see rollcall/prometheus.hpp. docs/reference/metrics.md lists each metric.
 //
 // Thread-safety: any thread, but not inside a handler. Both functions block until the
 // tracker or the node answers, at most 5 s; if it has ended or does not answer, they

@@ -369,11 +369,11 @@ public:
   ///
   /// Returns when all linked nodes have heard of it, at the latest after a second (a node
   /// may have stopped): move the clients after that. A second call can only shorten the
-  /// lease. Stop the node at any later time, preferably by graceful_permdown.
+  /// lease. Stop the tracker and its node at any later time.
   /// Errors: bad_lease if not positive, or more than permdown_period.
   ///
   ///     tracker.drain(30s);
-  ///     tracker.graceful_permdown();
+  ///     tracker.stop();
   [[nodiscard]] expected<void> drain(millis lease) const;
   /// Says bye: all other nodes drop our presences at once, or at the end of a lease (see
   /// `drain`). Then stops the tracker.
@@ -397,8 +397,9 @@ public:
     else
       return route(pool_size());
   }
-  /// Returns a handle that can read and subscribe, but cannot change or stop the tracker. Publish
-  /// this one to other processes. Null once the tracker has stopped.
+  /// Returns a handle that can read and subscribe, but cannot change or stop the tracker. It is no
+  /// access control: whoever reaches a published port can look up the tracker, too. Null once the
+  /// tracker has stopped.
   reader_actor reader() const;
 
   millis timeout() const noexcept { return timeout_; }
