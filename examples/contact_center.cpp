@@ -43,7 +43,17 @@ caf::behavior router(actor* self, const rc::tracker& lobby) {
   rc::live_topic<agent> agents{self, lobby, "agents"};
   rc::live_topic queue{self, lobby, "queue"};
   std::set<std::string> taken; // These keys have been assigned, and no diff has shown that yet.
+  // No diff says that a link is back, so the router also sends itself an empty one each second.
+  const auto wake_later = [self] {
+#if CAF_MAJOR_VERSION >= 1
+    self->mail(rc::diff_msg{}).delay(1s).send(self);
+#else
+    self->delayed_send(self, 1s, rc::diff_msg{});
+#endif
+  };
+  wake_later();
   return {[=](const rc::diff_msg& diff) mutable {
+    if (diff.id == 0) wake_later();
     for (const auto& key : agents.apply(diff)) taken.erase(key);
     for (const auto& key : queue.apply(diff)) taken.erase(key);
     // A drain keeps listing a customer whose node has gone.
@@ -81,9 +91,7 @@ int main() {
                              const auto node = system.template spawn<rc::node_impl>(options);
                              system.template spawn<rc::tracker_impl>(rc::tracker_options{}, node);
                            }};
-  const auto on = [&](const char* node) {
-    return or_exit(rc::find_tracker(net.system(node), rc::tracker_options{}.name));
-  };
+  const auto on = [&](auto at) { return or_exit(rc::find_tracker(net.system(at), "tracker")); };
   const auto start = [&](const char* node, auto function, auto... arguments) {
     auto spawned = net.system(node).spawn(function, on(node), arguments...);
     net.system(node).registry().put(spawned.id(), spawned);
@@ -92,7 +100,7 @@ int main() {
   };
   start("a", router);
   start("a", wallboard);
-  start("b", desk, "grace");
+  start("a", desk, "grace");
   start("b", customer, "1-ada");
   const auto bob = start("c", customer, "2-bob");
   start("b", customer, "3-eve");
@@ -101,9 +109,11 @@ int main() {
   or_exit(on("c").drain(60s));
   caf::anon_send_exit(bob, caf::exit_reason::user_shutdown);
   net.stop("c");
-  net.advance(1s);
+  net.isolate("b"); // Eve is out of reach for a moment, just when Grace becomes free.
+  net.advance(5s);
   or_exit(on("a").dispatch_key("agents", "grace", caf::make_message(std::string{})));
-  net.advance(2s);
+  net.heal();
+  net.advance(5s);
   const auto grace = on("a").get_by_key("agents", "grace");
   const bool serves_eve = or_exit((*grace.begin()).meta().as<agent>()).customer == "3-eve";
   return serves_eve && on("a").get_by_key("queue", "2-bob").size() == 1 ? 0 : 1;
