@@ -51,18 +51,20 @@ struct two_services : two_nodes {
 };
 
 TEST_CASE_METHOD(two_services, "a service that fills a link leaves room for the others") {
-  constexpr std::size_t large = 65'000;
+  const std::size_t large = GENERATE(16'000U, 65'000U);
+  const std::size_t small = GENERATE(2'000U, 20'000U);
   const bool has_large_replies = GENERATE(false, true);
-  INFO("large replies: " << has_large_replies);
+  CAPTURE(large, small, has_large_replies);
   reply_bytes = has_large_replies ? large : 0;
   tally of_flooded;
   tally of_healthy;
   // The flood needs several times `max_dispatch_backlog` in a round trip, and more than the queue
   // of the replies holds.
   for (int round = 0; round < 30; ++round) {
-    for (int i = 0; i < 60; ++i) submit("a", flooded, has_large_replies ? 0 : large, of_flooded);
+    for (std::size_t i = 0; i < 3'900'000 / large; ++i)
+      submit("a", flooded, has_large_replies ? 0 : large, of_flooded);
     advance(5ms);
-    for (const std::string from : {"a", "b"}) submit(from, healthy, 15'000, of_healthy);
+    for (const std::string from : {"a", "b"}) submit(from, healthy, small, of_healthy);
     advance(5ms);
   }
   advance(40s);
