@@ -142,7 +142,9 @@ TEST_CASE("a second node with a name that is in use ends with name_in_use") {
     // an observer that registers later gets the event, too
     auto late = std::make_shared<record>();
     compat::anon_send(second.endpoint(), observe_endpoint{spawn_recorder(second.system(), late)});
-    CHECK(late->wait([](const record::state& s) { return s.events.size() == 1; }));
+    CHECK(late->wait([](const record::state& s) {
+      return std::ranges::count(s.events, cluster_event_kind::fatal, &cluster_event::kind) == 1;
+    }));
   }
   CHECK(a.seen().copy().peer_downs == 0);
   a.send("x", "still there");

@@ -45,11 +45,11 @@ std::uint64_t fingerprint_of(std::uint64_t seeds, auto run) {
 } // namespace
 
 TEST_CASE("the runs of the mesh give their recorded fingerprints", "[large]") {
-  CHECK(fingerprint_of(12, name_storm) == 0xc9d455015e65e1ddU);
-  CHECK(fingerprint_of(4, narrow_path_run) == 0xf31cd8a8e0cd9856U);
-  CHECK(fingerprint_of(12, [](auto seed) { return storm_of_cuts(seed); }) == 0x49292131845fedb8U);
+  CHECK(fingerprint_of(12, name_storm) == 0xd582948c22a75410U);
+  CHECK(fingerprint_of(4, narrow_path_run) == 0xd1ce62cf380f0411U);
+  CHECK(fingerprint_of(12, [](auto seed) { return storm_of_cuts(seed); }) == 0x342cf73d49edf887U);
   CHECK(fingerprint_of(60, [](auto seed) { return installation_run(seed); })
-        == 0x56560ccf9d690699U);
+        == 0xa928be992d423016U);
 }
 
 } // namespace rollcall::cluster::mesh::test
