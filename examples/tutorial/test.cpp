@@ -1,4 +1,4 @@
-// Step 5 of docs/cpp/tutorial.md.
+// Step 6 of docs/cpp/tutorial.md.
 #include "rooms.hpp"
 
 #include <rollcall/testing.hpp>
@@ -17,7 +17,7 @@ TEST_CASE("a user returns when a partition heals") {
   rc::testing::cluster net{/*seed=*/1, /*nodes=*/3, start_node};
   const auto on_a = *rc::find_tracker(net.system("a"), "lobby");
   const auto on_c = *rc::find_tracker(net.system("c"), "lobby");
-  const auto ada = net.system("c").spawn(session, on_c.as_actor(), "ada");
+  const auto ada = net.system("c").spawn(session, on_c, "ada");
   REQUIRE(net.run_until([&] { return on_a.count("room:1") == 1; }));
   net.isolate("c");
   REQUIRE(net.run_until([&] { return on_a.count("room:1") == 0; }));
