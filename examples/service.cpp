@@ -1,8 +1,9 @@
 // The skeleton of a service; device_hub/ adds sockets. If rollcall fails, it exits with status 1:
 // let systemd or Kubernetes restart it.
 //
-//     example_service --rollcall.node-name=a --rollcall.listen=127.0.0.1:4001
-//     example_service --rollcall.node-name=b --rollcall.seeds='["127.0.0.1:4001"]'
+//     all='--rollcall.cluster-name=chat --rollcall.seeds=["127.0.0.1:4001","127.0.0.1:4002"]'
+//     example_service $all --rollcall.node-name=a --rollcall.listen=127.0.0.1:4001
+//     example_service $all --rollcall.node-name=b --rollcall.listen=127.0.0.1:4002
 #include <caf/all.hpp>
 #include <fmt/format.h>
 
