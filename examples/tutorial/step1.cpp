@@ -3,7 +3,7 @@
 
 void caf_main(caf::actor_system& system, const rc::config& cfg) {
   const auto cluster = or_exit(rc::read_cluster_options(cfg, {.cluster_name = "rooms"}));
-  const auto node = system.spawn<rc::node_impl>(cluster);
+  const auto node = or_exit(rc::find_node(system.spawn<rc::node_impl>(cluster)));
   const rc::tracker_options options{.name = "lobby"};
   const auto lobby = or_exit(rc::find_tracker(system.spawn<rc::tracker_impl>(options, node)));
 

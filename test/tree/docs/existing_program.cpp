@@ -72,7 +72,7 @@ void run_client(caf::actor_system& system, const config& cfg) {
 void run_server(caf::actor_system& system, const config& cfg) {
   rc::catch_shutdown_signals();
   const auto cluster = or_exit(rc::read_cluster_options(cfg, {.cluster_name = "chat"}));
-  const auto node = system.spawn<rc::node_impl>(cluster);
+  const auto node = or_exit(rc::find_node(system.spawn<rc::node_impl>(cluster)));
   const auto options = or_exit(rc::read_tracker_options(cfg, {.name = "lobby"}));
   const auto lobby = or_exit(rc::find_tracker(system.spawn<rc::tracker_impl>(options, node)));
 
