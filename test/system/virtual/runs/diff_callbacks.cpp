@@ -12,7 +12,8 @@ class diff_callbacks : public workload {
 public:
   using workload::workload;
 
-  /// The lists are still empty, and such a subscription does not wait for readiness.
+  /// Such a subscription does not wait for readiness. So the lists are still empty, unless jitter
+  /// has delayed this call. The callback is not told who was present before.
   void started(process& home) override {
     auto& me = ledgers_[&home];
     const auto write = [this, &me](std::uint32_t /*shard*/, const diff& changes) {
@@ -21,6 +22,9 @@ public:
       cluster::sleep_for(std::exchange(me.next_delay, 0ms));
     };
     run_.succeeds(home.lobby.subscribe(on_prefix("ledger"), {.diff = write}));
+    for (const auto& [name, refs] : list_of(home))
+      for (const auto& one : refs)
+        if (!me.seen.contains(name) || !me.seen[name].contains(one)) me.earlier[name].insert(one);
   }
 
   void act(process& home) override {
@@ -47,11 +51,10 @@ public:
 
   void check_at_rest() override {
     for (const auto* const home : run_.live()) {
-      std::map<entry, std::set<ref>> listed;
-      for (const auto* const topic : {"ledger0", "ledger1"})
-        for (const auto one : home->lobby.list(topic))
-          listed[{topic, std::string{one.key()}}].insert(one.ref());
-      run_.require(listed == ledgers_[home].seen,
+      auto known = ledgers_[home].seen;
+      for (const auto& [name, refs] : ledgers_[home].earlier)
+        if (!refs.empty()) known[name].insert(refs.begin(), refs.end());
+      run_.require(list_of(*home) == known,
                    "the diffs of a diff callback on " + home->name + " do not add up to the list");
     }
   }
@@ -59,31 +62,47 @@ public:
 private:
   using entry = std::pair<std::string, std::string>; ///< A topic and a key.
 
+  using presences = std::map<entry, std::set<ref>>;
+
   struct ledger {
     caf::actor clerk;
     std::set<entry> tracked;
-    std::map<entry, std::set<ref>> seen;
+    presences seen;
+    presences earlier; ///< They were listed when `subscribe` returned, and no diff has named them.
     millis next_delay{0};
   };
+
+  static presences list_of(const process& home) {
+    presences listed;
+    for (const auto* const topic : {"ledger0", "ledger1"})
+      for (const auto one : home.lobby.list(topic))
+        listed[{topic, std::string{one.key()}}].insert(one.ref());
+    return listed;
+  }
 
   void see(ledger& me, const topic_diff& changes) {
     std::map<entry, int> online; // Its value follows `first` and `last`.
     const auto status = [&](const presence& x) -> int& {
       return online.try_emplace({x.topic, x.key}, me.seen.contains({x.topic, x.key})).first->second;
     };
+    const auto take_earlier = [&](const presence& x) {
+      const auto found = me.earlier.find({x.topic, x.key});
+      return found != me.earlier.end() && found->second.erase(x.ref) == 1;
+    };
     for (const auto& one : changes.leaves) {
       status(one) -= one.last ? 1 : 0;
-      run_.require(me.seen[{one.topic, one.key}].erase(one.ref) == 1,
+      run_.require(me.seen[{one.topic, one.key}].erase(one.ref) == 1 || take_earlier(one),
                    "a diff callback has seen a stranger leave");
     }
     for (const auto& one : changes.joins) {
       status(one) += one.first ? 1 : 0;
+      take_earlier(one); // Its diff was on the way.
       run_.require(me.seen[{one.topic, one.key}].insert(one.ref).second,
                    "a diff callback has seen a presence join twice");
     }
     for (const auto& [name, is_online] : online) {
       if (me.seen[name].empty()) me.seen.erase(name);
-      run_.require(is_online == (me.seen.contains(name) ? 1 : 0),
+      run_.require(is_online == (me.seen.contains(name) ? 1 : 0) || me.earlier.contains(name),
                    "a diff callback has seen a wrong first or last");
     }
   }
