@@ -280,10 +280,23 @@ TEST_CASE("retire calls only the shards that have sent jobs to the actor") {
     all.net.advance(1ms);
     return sum;
   };
+  // A retirement ends with a sync, which does reach each shard. So as many syncs are counted first.
+  // Both come one at a time, since concurrent syncs would share their requests.
+  const auto at_rest = handled();
+  int synced = 0;
+  for (int i = 0; i < workers; ++i) {
+    all.net.system("b").spawn([&](caf::event_based_actor* self) {
+      send_request(self, all.on("b"), sync_msg{}).then([&](const sync_reply&) { ++synced; });
+    });
+    REQUIRE(all.net.run_until([&] { return synced > i; }));
+  }
   const auto before = handled();
-  for (const auto& one : staff) compat::anon_send(one, true);
-  REQUIRE(all.net.run_until([&] { return all.retired == workers; }));
-  CHECK(handled() - before < workers);
+  for (const auto& one : staff) {
+    const auto earlier = all.retired;
+    compat::anon_send(one, true);
+    REQUIRE(all.net.run_until([&] { return all.retired > earlier; }));
+  }
+  CHECK(handled() - before < before - at_rest + workers / 2);
 }
 
 TEST_CASE("retire also waits for a job from a topic that the actor has left by other means") {
