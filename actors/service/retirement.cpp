@@ -57,6 +57,7 @@ private:
   void sync() {
     const auto receiver = tracker_.as_actor();
     if (!receiver || !tracker_.running()) return finish();
+    if (!access::state_of(tracker_)->node()) return finish(); // It has no peer to tell.
     const auto id = self_.new_request_id(caf::message_priority::normal);
     const auto me = shared_from_this();
     // A sync fails if a shard restarts, or if too many are open.

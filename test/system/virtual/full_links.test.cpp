@@ -299,6 +299,29 @@ TEST_CASE("retire calls only the shards that have sent jobs to the actor") {
   CHECK(handled() - before < before - at_rest + workers / 2);
 }
 
+TEST_CASE_METHOD(workshop, "retire calls no other shard of a tracker without a node") {
+  auto& system = net.system("b");
+  const auto lobby =
+      *find_tracker(system.spawn<tracker_impl>(tracker_options{.name = "local", .pool_size = 4}));
+  constexpr int workers = 100;
+  for (int i = 0; i < workers; ++i)
+    system.spawn([&, i](caf::event_based_actor* self) {
+      const own_presence me{self, lobby};
+      me.set("workers", std::to_string(i));
+      me.retire([this] { ++retired; });
+    });
+  REQUIRE(net.run_until([&] { return retired == workers; }));
+  std::optional<std::uint64_t> handled;
+  system.spawn([&](caf::event_based_actor* self) {
+    send_request(self, lobby.shard((lobby.shard_of("workers") + 1) % 4), stats_msg{})
+        .then([&](const stats_reply& reply) {
+          handled = std::reduce(reply.stats.busy.begin(), reply.stats.busy.end());
+        });
+  });
+  REQUIRE(net.run_until([&] { return handled.has_value(); }));
+  CHECK(handled.value_or(workers) < workers / 2);
+}
+
 TEST_CASE("retire also waits for a job from a topic that the actor has left by other means") {
   workshop all{4};
   const auto worker = all.hire("w");
