@@ -13,6 +13,7 @@ endif()
 add_test(NAME virtual_runs_repeat COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeat $<TARGET_FILE:test_virtual_runs>)
 # A seed outside the range above. test/cluster/gossip/frame_batch.test.cpp has the case that it is named after.
 add_test(NAME virtual_runs_earlier_leave COMMAND test_virtual_runs 127004001 1)
+# With CAF 0.17, jitter delays a restarted node's subscribe in this seed until its peers' presences have arrived.
 add_test(NAME virtual_runs_late_subscriber COMMAND test_virtual_runs 901004890 1)
 set_tests_properties(virtual_runs virtual_runs_repeat virtual_runs_earlier_leave virtual_runs_late_subscriber
                      PROPERTIES LABELS "compute;full" TIMEOUT 900)

@@ -53,7 +53,7 @@ public:
     for (const auto* const home : run_.live()) {
       auto known = ledgers_[home].seen;
       for (const auto& [name, refs] : ledgers_[home].earlier)
-        if (!refs.empty()) known[name].insert(refs.begin(), refs.end());
+        known[name].insert(refs.begin(), refs.end());
       run_.require(list_of(*home) == known,
                    "the diffs of a diff callback on " + home->name + " do not add up to the list");
     }
@@ -105,6 +105,7 @@ private:
       run_.require(is_online == (me.seen.contains(name) ? 1 : 0) || me.earlier.contains(name),
                    "a diff callback has seen a wrong first or last");
     }
+    std::erase_if(me.earlier, [](const auto& key) { return key.second.empty(); });
   }
 
   std::map<const process*, ledger> ledgers_;
