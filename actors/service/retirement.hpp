@@ -8,8 +8,8 @@
 namespace rollcall::actors {
 
 /// Waits for the asks that the actor has got, and until their replies have crossed the links. Then
-/// it syncs, and calls `done` in the actor. It skips what remains of these steps if the tracker
-/// stops. Only that actor may call it, and not from its destructor.
+/// it syncs if the tracker has a node, and calls `done` in the actor. It skips what remains of
+/// these steps if the tracker stops. Only that actor may call it, and not from its destructor.
 ///
 /// Without the sync, a node that stops next would lose the last replies, and the requests that
 /// peers have sent before they saw the leave would end as outcome_unknown.

@@ -205,6 +205,19 @@ struct workshop : narrow_links {
     REQUIRE(net.run_until([this] { return served >= 28; }));
   }
 
+  /// Counts the messages that a shard of "b" without the workers' topic has handled.
+  std::uint64_t handled_by_idle_shard(const tracker& lobby) {
+    const auto shard = lobby.shard((lobby.shard_of("workers") + 1) % lobby.options().pool_size);
+    std::optional<std::uint64_t> sum;
+    net.system("b").spawn([&](caf::event_based_actor* self) {
+      send_request(self, shard, stats_msg{}).then([&](const stats_reply& reply) {
+        sum = std::reduce(reply.stats.busy.begin(), reply.stats.busy.end());
+      });
+    });
+    REQUIRE(net.run_until([&] { return sum.has_value(); }));
+    return sum.value_or(0);
+  }
+
   int served = 0;
   int retired = 0;
 };
@@ -269,17 +282,7 @@ TEST_CASE("retire calls only the shards that have sent jobs to the actor") {
     staff.push_back(all.hire(std::to_string(i), 1ms));
     all.order(std::to_string(i), caf::make_message(std::int32_t{1}));
   }
-  const auto idle_shard = all.on("b").shard((all.on("b").shard_of("workers") + 1) % 4);
-  const auto handled = [&] {
-    std::uint64_t sum = 0;
-    all.net.system("b").spawn([&](caf::event_based_actor* self) {
-      send_request(self, idle_shard, stats_msg{}).then([&](const stats_reply& reply) {
-        sum = std::reduce(reply.stats.busy.begin(), reply.stats.busy.end());
-      });
-    });
-    all.net.advance(1ms);
-    return sum;
-  };
+  const auto handled = [&] { return all.handled_by_idle_shard(all.on("b")); };
   // A retirement ends with a sync, which does reach each shard. So as many syncs are counted first.
   // Both come one at a time, since concurrent syncs would share their requests.
   const auto at_rest = handled();
@@ -311,15 +314,7 @@ TEST_CASE_METHOD(workshop, "retire calls no other shard of a tracker without a n
       me.retire([this] { ++retired; });
     });
   REQUIRE(net.run_until([&] { return retired == workers; }));
-  std::optional<std::uint64_t> handled;
-  system.spawn([&](caf::event_based_actor* self) {
-    send_request(self, lobby.shard((lobby.shard_of("workers") + 1) % 4), stats_msg{})
-        .then([&](const stats_reply& reply) {
-          handled = std::reduce(reply.stats.busy.begin(), reply.stats.busy.end());
-        });
-  });
-  REQUIRE(net.run_until([&] { return handled.has_value(); }));
-  CHECK(handled.value_or(workers) < workers / 2);
+  CHECK(handled_by_idle_shard(lobby) < workers / 2);
 }
 
 TEST_CASE("retire also waits for a job from a topic that the actor has left by other means") {
