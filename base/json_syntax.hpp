@@ -1,5 +1,5 @@
 // What the two JSON parsers share, so that they accept the same text and report errors alike:
-// `meta::from_json`, which needs no Boost, and `read_json` (apps/json/read.hpp).
+// `meta::from_json`, which needs no Boost, and `read_json` (server/json/read.hpp).
 #pragma once
 
 #include <cstddef>

@@ -3,8 +3,8 @@
 // N^e (n log n shows as some 1.1), and `n`, which is 10 N.
 #include "bench/population.hpp"
 #include "bench/rows.hpp"
+#include "cli/commands/lease_names.hpp"
 #include "cluster/mesh/membership.hpp"
-#include "program/commands/lease_names.hpp"
 #include "rollcall/rollcall.hpp"
 #include "rollcall/roster.hpp"
 #include "rollcall/service.hpp"

@@ -25,7 +25,7 @@ endfunction()
 
 # rollcall_example_test(<test> <regular expression or ""> <command>...)
 function(rollcall_example_test test expect)
-  add_test(NAME ${test} COMMAND ${PROJECT_SOURCE_DIR}/test/tree/docs/expect "${expect}" ${ARGN})
+  add_test(NAME ${test} COMMAND ${PROJECT_SOURCE_DIR}/test/support/expect "${expect}" ${ARGN})
   set_tests_properties(${test} PROPERTIES LABELS examples TIMEOUT 300)
 endfunction()
 
@@ -75,7 +75,7 @@ if(TARGET CAF::net) # CAF 1.x
   rollcall_example(http_route NO_TEST LIBS rollcall::rollcall CAF::net)
 endif()
 if(TARGET rollcall_gateway_component)
-  rollcall_example(web_chat NO_TEST LIBS rollcall::gateway) # test/apps/gateway/clients
+  rollcall_example(web_chat NO_TEST LIBS rollcall::gateway) # server/test/gateway/clients
 endif()
 rollcall_example(match NO_TEST)
 rollcall_example(service NO_TEST)

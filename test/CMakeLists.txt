@@ -24,8 +24,8 @@ target_compile_options(rollcall_test_main INTERFACE $<$<CXX_COMPILER_ID:Clang>:-
 target_compile_definitions(rollcall_test_main INTERFACE CATCH_CONFIG_FAST_COMPILE
                            ROLLCALL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
-add_library(rollcall_relay STATIC EXCLUDE_FROM_ALL system/process/relay.cpp ../tools/faults/proxy.cpp
-                                                   ../tools/faults/socket_owner.cpp)
+add_library(rollcall_relay STATIC EXCLUDE_FROM_ALL system/process/relay.cpp ../test/support/proxy.cpp
+                                                   ../test/support/socket_owner.cpp)
 target_include_directories(rollcall_relay PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(rollcall_relay PUBLIC Threads::Threads)
 rollcall_target(rollcall_relay)
@@ -170,20 +170,20 @@ if(TARGET rollcall_canaries AND TARGET rollcall_sim)
   set_tests_properties(canaries PROPERTIES LABELS canaries TIMEOUT 600 PROCESSORS 2)
 endif()
 if(TARGET rollcall_phoenix_protocol)
-  rollcall_test(phoenix PURE LARGE FOLDERS apps/phoenix LIBS rollcall_phoenix_protocol)
+  rollcall_test(phoenix PURE LARGE FOLDERS server/phoenix LIBS rollcall_phoenix_protocol)
 endif()
 if(TARGET rollcall_json)
-  rollcall_test(json PURE SHORT FOLDERS apps/json LIBS rollcall_json)
+  rollcall_test(json PURE SHORT FOLDERS server/json LIBS rollcall_json)
 endif()
 add_subdirectory(system/exhaustive)
 add_subdirectory(actors/service/search)
 add_subdirectory(system/fuzz)
 if(TARGET rollcall_replay)
-  rollcall_test(conformance SHORT FOLDERS tools/replay LIBS rollcall_replay_lib)
+  rollcall_test(conformance SHORT FOLDERS test/compat/replay LIBS rollcall_replay_lib)
   add_subdirectory(compat/conformance)
 endif()
 if(TARGET rollcall_faults_lib)
-  rollcall_test(faults PURE SHORT FOLDERS tools/faults LIBS rollcall_faults_lib rollcall_relay)
+  rollcall_test(faults PURE SHORT FOLDERS server/faults LIBS rollcall_faults_lib rollcall_relay)
 endif()
 if(ROLLCALL_WITH_CAF)
   rollcall_test(actors ACTORS FOLDERS actors/* actors/shard/routing LIBS rollcall_virtual)
@@ -214,7 +214,7 @@ if(ROLLCALL_WITH_CAF)
   add_subdirectory(system/keys)
   if(TARGET rollcall_program)
     add_subdirectory(system/process)
-    rollcall_test(process ACTORS FOLDERS system/process apps/program/* ALONE system/process/input.test.cpp
+    rollcall_test(process ACTORS FOLDERS system/process server/cli/* ALONE system/process/input.test.cpp
                   LIBS rollcall_process_harness rollcall_mesh OpenSSL::SSL OpenSSL::Crypto)
     target_sources(test_process PRIVATE system/hostile/member.cpp)
     rollcall_test(guarantees ACTORS FOLDERS system/guarantees LIBS rollcall_process_harness rollcall_actors)
@@ -236,8 +236,8 @@ if(ROLLCALL_WITH_CAF)
                            "SKIPPED: no network namespace;unshare failed;unshare: ")
     endif()
     rollcall_test(stored ACTORS FOLDERS compat/stored LIBS rollcall_process_harness rollcall_gateway)
-    target_sources(test_stored PRIVATE ${PROJECT_SOURCE_DIR}/apps/program/gateway/command.cpp) # its options
-    set_source_files_properties(${PROJECT_SOURCE_DIR}/apps/program/gateway/command.cpp
+    target_sources(test_stored PRIVATE ${PROJECT_SOURCE_DIR}/server/cli/gateway/command.cpp) # its options
+    set_source_files_properties(${PROJECT_SOURCE_DIR}/server/cli/gateway/command.cpp
                                 PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
     add_subdirectory(compat/upgrade)
     if(NOT ROLLCALL_SANITIZE)
@@ -245,29 +245,29 @@ if(ROLLCALL_WITH_CAF)
     endif()
   endif()
   if(TARGET rollcall_phoenix)
-    rollcall_test(phoenix_node ACTORS FOLDERS apps/phoenix/node LIBS rollcall_phoenix)
+    rollcall_test(phoenix_node ACTORS FOLDERS server/phoenix/node LIBS rollcall_phoenix)
   endif()
   if(TARGET rollcall_phoenix AND TARGET rollcall_program AND NOT ROLLCALL_SANITIZE)
     # A real Erlang node with the real pg.
-    add_test(NAME phoenix_live COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/apps/phoenix/live/run
+    add_test(NAME phoenix_live COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/server/phoenix/live/run
                                        $<TARGET_FILE:rollcall_program>)
     set_tests_properties(phoenix_live PROPERTIES TIMEOUT 180
                          SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
-    add_test(NAME phoenix_scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/apps/phoenix/live/scenarios
+    add_test(NAME phoenix_scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/server/phoenix/live/scenarios
                                             $<TARGET_FILE:rollcall_program>)
     add_test(NAME phoenix_mixed CONFIGURATIONS all
              COMMAND sh -c [[test -n "$OLDER_ROLLCALL" || exit 77
                              exec "$0" "$1" --previous "$OLDER_ROLLCALL" --only upgrade]]
-                     ${CMAKE_CURRENT_SOURCE_DIR}/apps/phoenix/live/scenarios $<TARGET_FILE:rollcall_program>)
+                     ${CMAKE_CURRENT_SOURCE_DIR}/server/phoenix/live/scenarios $<TARGET_FILE:rollcall_program>)
     set_tests_properties(phoenix_scenarios phoenix_mixed PROPERTIES TIMEOUT 1200 SKIP_RETURN_CODE 77
                          SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
   endif()
   if(TARGET rollcall_gateway)
     rollcall_test(gateway PURE SHORT LIBS rollcall_gateway_protocol
-                  FOLDERS apps/gateway/auth apps/gateway/basics apps/gateway/channels apps/gateway/engine
-                          apps/gateway/follow apps/gateway/load apps/gateway/peers apps/gateway/rooms
-                          apps/gateway/sessions apps/gateway/shell apps/gateway/transport)
-    rollcall_test(gateway_sockets ACTORS FOLDERS apps/gateway/server LIBS rollcall_gateway OpenSSL::SSL)
+                  FOLDERS server/gateway/auth server/gateway/basics server/gateway/channels server/gateway/engine
+                          server/gateway/follow server/gateway/load server/gateway/peers server/gateway/rooms
+                          server/gateway/sessions server/gateway/shell server/gateway/transport)
+    rollcall_test(gateway_sockets ACTORS FOLDERS server/gateway/server LIBS rollcall_gateway OpenSSL::SSL)
     if(ROLLCALL_SANITIZE STREQUAL "thread")
       # Without this, each word that memmove copies out of CAF's uninstrumented mailboxes is a suppressed
       # report, and a test that sends megabytes takes many minutes.
@@ -275,7 +275,7 @@ if(ROLLCALL_WITH_CAF)
                            TSAN_OPTIONS=string_append::ignore_interceptors_accesses=1)
     endif()
     if(NOT ROLLCALL_SANITIZE)
-      add_subdirectory(apps/gateway)
+      add_subdirectory(server/gateway)
     endif()
   endif()
   if(PROJECT_IS_TOP_LEVEL AND NOT ROLLCALL_SANITIZE)

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "bench/calls/callers.hpp"
-#include "program/process/child_process.hpp"
+#include "cli/process/child_process.hpp"
 
 #include <map>
 

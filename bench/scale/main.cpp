@@ -1,5 +1,5 @@
 // Measures a quiet cluster of 1,000 simulated nodes, and prints "NAME VALUE" for each result.
-#include "tools/sim/scale.hpp"
+#include "test/sim/program/scale.hpp"
 
 #include <iostream>
 

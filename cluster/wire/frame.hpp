@@ -26,7 +26,7 @@
 
 namespace rollcall::cluster {
 
-#ifdef ROLLCALL_WIRE_NEXT // test/compat/upgrade builds a node of the next version
+#ifdef ROLLCALL_WIRE_NEXT // server/test/with_library/upgrade builds a node of the next version
 inline constexpr std::uint8_t wire_version = 2;
 #else
 inline constexpr std::uint8_t wire_version = 1;

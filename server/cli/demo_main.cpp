@@ -1,11 +1,11 @@
 // rollcall_demo: `rollcall demo` for the terminal, and the two commands that it starts. script/demo
 // builds this program, because the gateway and the HTTP server take minutes to compile.
 #include "base/platform.hpp"
-#include "program/demo/demo.hpp"
-#include "program/demo/guest.hpp"
-#include "program/node.hpp"
-#include "program/process/descriptors.hpp"
-#include "program/settings/environment.hpp"
+#include "cli/demo/demo.hpp"
+#include "cli/demo/guest.hpp"
+#include "cli/node.hpp"
+#include "cli/process/descriptors.hpp"
+#include "cli/settings/environment.hpp"
 
 #include <string>
 #include <vector>

@@ -4,9 +4,9 @@
 #include "json/writer.hpp"
 #include "rollcall/cluster.hpp"
 #include "rollcall/tracker.hpp"
-#include "program/settings/options.hpp"
-#include "program/commands/session.hpp"
-#include "program/monitoring/http_server.hpp"
+#include "cli/settings/options.hpp"
+#include "cli/commands/session.hpp"
+#include "cli/monitoring/http_server.hpp"
 
 #include <chrono>
 #include <functional>

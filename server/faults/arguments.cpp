@@ -1,9 +1,9 @@
-#include "tools/faults/arguments.hpp"
+#include "faults/arguments.hpp"
 
 #include "base/text.hpp"
-#include "program/settings/command_line.hpp"
-#include "program/process/child_process.hpp"
-#include "tools/faults/incidents.hpp"
+#include "cli/settings/command_line.hpp"
+#include "cli/process/child_process.hpp"
+#include "faults/incidents.hpp"
 
 #include <algorithm>
 #include <charconv>

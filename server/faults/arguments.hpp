@@ -1,7 +1,7 @@
 // The command line of rollcall_faults.
 #pragma once
 
-#include "tools/faults/schedule.hpp"
+#include "faults/schedule.hpp"
 
 #include <cstdint>
 #include <optional>

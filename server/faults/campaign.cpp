@@ -1,6 +1,6 @@
-#include "tools/faults/campaign.hpp"
+#include "faults/campaign.hpp"
 
-#include "tools/faults/checker.hpp"
+#include "faults/checker.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,8 +1,8 @@
 // Runs cycles of faults and healing on one cluster, and collects the results.
 #pragma once
 
-#include "tools/faults/arguments.hpp"
-#include "tools/faults/cluster.hpp"
+#include "faults/arguments.hpp"
+#include "faults/cluster.hpp"
 
 #include <map>
 #include <string>

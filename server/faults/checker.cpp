@@ -1,4 +1,4 @@
-#include "tools/faults/checker.hpp"
+#include "faults/checker.hpp"
 
 #include <algorithm>
 #include <set>

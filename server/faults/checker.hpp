@@ -18,7 +18,7 @@
 // Pure.
 #pragma once
 
-#include "tools/faults/history.hpp"
+#include "faults/history.hpp"
 
 #include <string>
 #include <vector>

@@ -1,9 +1,9 @@
 // Load and reads. Processes start and end in cluster_start.cpp; the faults are in
 // cluster_faults.cpp and cluster_going.cpp.
-#include "tools/faults/cluster.hpp"
+#include "faults/cluster.hpp"
 
 #include "rollcall/options.hpp"
-#include "tools/faults/checker.hpp"
+#include "faults/checker.hpp"
 
 #include <boost/json/array.hpp>
 #include <fmt/format.h>

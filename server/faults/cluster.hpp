@@ -1,13 +1,13 @@
 // The cluster under test: its processes, the network between them, load and faults.
 #pragma once
 
-#include "tools/faults/key_watch.hpp"
-#include "tools/faults/load.hpp"
-#include "tools/faults/member.hpp"
-#include "tools/faults/namespaces.hpp"
-#include "tools/faults/proxy.hpp"
-#include "tools/faults/recorder.hpp"
-#include "tools/faults/schedule.hpp"
+#include "faults/key_watch.hpp"
+#include "faults/load.hpp"
+#include "faults/member.hpp"
+#include "faults/namespaces.hpp"
+#include "test/support/proxy.hpp"
+#include "faults/recorder.hpp"
+#include "faults/schedule.hpp"
 
 #include <atomic>
 #include <chrono>

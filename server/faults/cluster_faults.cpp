@@ -1,5 +1,5 @@
 // Starts and ends each fault.
-#include "tools/faults/cluster.hpp"
+#include "faults/cluster.hpp"
 
 #include <algorithm>
 #include <csignal>

@@ -1,5 +1,5 @@
 // Nodes that announce their end: drains, and deploys, during which no key may be absent.
-#include "tools/faults/cluster.hpp"
+#include "faults/cluster.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>

@@ -1,5 +1,5 @@
 // Starts and ends the nodes.
-#include "tools/faults/cluster.hpp"
+#include "faults/cluster.hpp"
 
 #include <algorithm>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
-#include "tools/faults/detection.hpp"
+#include "faults/detection.hpp"
 
-#include "tools/faults/member.hpp"
+#include "faults/member.hpp"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 // `rollcall_faults --detection`: checks how soon nodes with default options hide a dead peer.
 #pragma once
 
-#include "tools/faults/arguments.hpp"
+#include "faults/arguments.hpp"
 
 #include <string>
 

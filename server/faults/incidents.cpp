@@ -1,4 +1,4 @@
-#include "tools/faults/incidents.hpp"
+#include "faults/incidents.hpp"
 
 #include "cluster/mesh/backoff.hpp"
 

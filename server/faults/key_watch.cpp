@@ -1,4 +1,4 @@
-#include "tools/faults/key_watch.hpp"
+#include "faults/key_watch.hpp"
 
 #include <algorithm>
 

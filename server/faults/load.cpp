@@ -1,4 +1,4 @@
-#include "tools/faults/load.hpp"
+#include "faults/load.hpp"
 
 #include <iterator>
 

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "cluster/mesh/backoff.hpp"
-#include "tools/faults/history.hpp"
+#include "faults/history.hpp"
 
 #include <cstddef>
 #include <map>

@@ -1,9 +1,9 @@
 // rollcall_faults: see --help.
-#include "tools/faults/arguments.hpp"
-#include "tools/faults/campaign.hpp"
-#include "tools/faults/certificates.hpp"
-#include "tools/faults/detection.hpp"
-#include "tools/faults/recording.hpp"
+#include "faults/arguments.hpp"
+#include "faults/campaign.hpp"
+#include "test/support/make_certificates.hpp"
+#include "faults/detection.hpp"
+#include "faults/recording.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "tools/faults/member.hpp"
+#include "faults/member.hpp"
 
 #include <csignal>
 #include <filesystem>

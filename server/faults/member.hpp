@@ -2,7 +2,7 @@
 // process can be killed and started again.
 #pragma once
 
-#include "program/process/driven_program.hpp"
+#include "cli/process/driven_program.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -1,6 +1,6 @@
-#include "tools/faults/namespaces.hpp"
+#include "faults/namespaces.hpp"
 
-#include "program/process/child_process.hpp"
+#include "cli/process/child_process.hpp"
 
 #include <chrono>
 #include <filesystem>

@@ -1,4 +1,4 @@
-#include "tools/faults/recorder.hpp"
+#include "faults/recorder.hpp"
 
 #include <algorithm>
 

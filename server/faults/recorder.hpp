@@ -3,8 +3,8 @@
 // Pure.
 #pragma once
 
-#include "tools/faults/history.hpp"
-#include "tools/faults/load.hpp"
+#include "faults/history.hpp"
+#include "faults/load.hpp"
 
 #include <string>
 #include <unordered_map>

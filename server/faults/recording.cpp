@@ -1,12 +1,12 @@
-#include "tools/faults/recording.hpp"
+#include "faults/recording.hpp"
 
+#include "cli/monitoring/http_server.hpp"
 #include "cluster/mesh/address.hpp"
 #include "cluster/mesh/backoff.hpp"
-#include "program/monitoring/http_server.hpp"
+#include "faults/incidents.hpp"
+#include "faults/member.hpp"
 #include "rollcall/cluster_limits.hpp"
-#include "tools/faults/incidents.hpp"
-#include "tools/faults/member.hpp"
-#include "tools/faults/proxy.hpp"
+#include "test/support/proxy.hpp"
 
 #include <fmt/format.h>
 

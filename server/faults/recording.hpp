@@ -9,7 +9,7 @@
 //   truth_seed{cluster_name,node}      1 if one of its seeds is an address at which no node runs
 #pragma once
 
-#include "tools/faults/arguments.hpp"
+#include "faults/arguments.hpp"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "tools/faults/schedule.hpp"
+#include "faults/schedule.hpp"
 
 #include "cluster/mesh/backoff.hpp"
 

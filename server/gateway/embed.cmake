@@ -32,7 +32,7 @@ foreach(file IN LISTS files)
   string(APPEND rows "    {\"${path}\", \"${types_${extension}}\", text(file_${number}, ${size})},\n")
   math(EXPR number "${number} + 1")
 endforeach()
-file(WRITE ${OUTPUT} "// Made by apps/gateway/embed.cmake.
+file(WRITE ${OUTPUT} "// Made by server/gateway/embed.cmake.
 #include \"gateway/api/page_files.hpp\"
 
 #include <cstddef>

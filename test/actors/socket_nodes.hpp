@@ -4,7 +4,7 @@
 #include "actors/messages/access.hpp"
 #include "actors/state/node_state.hpp"
 #include "cluster/wire/dispatch.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <optional>
 

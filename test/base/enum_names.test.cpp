@@ -1,7 +1,7 @@
 #include "base/enum_names.hpp"
 
 #include "rollcall/story.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 TEST_CASE("leave reasons keep the numbers that other releases know them by") {
   using rollcall::leave_reason;

@@ -1,6 +1,6 @@
 #include "rollcall/errc.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <filesystem>
 #include <fstream>

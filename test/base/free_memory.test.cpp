@@ -1,6 +1,6 @@
 #include "base/free_memory.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <vector>
 

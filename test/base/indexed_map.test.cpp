@@ -1,6 +1,6 @@
 #include "base/indexed_map.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <map>
 #include <random>

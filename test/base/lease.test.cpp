@@ -1,6 +1,6 @@
 #include "rollcall/lease.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <limits>
 

@@ -1,5 +1,5 @@
 #include "base/free_memory.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using rollcall::memory_watch;
 

@@ -1,7 +1,7 @@
 #include "rollcall/meta.hpp"
 
 #include "base/encoding.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <cmath>
 #include <limits>

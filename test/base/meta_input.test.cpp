@@ -1,7 +1,7 @@
 // The ways into a meta: nested braces, containers, other metas, and JSON text.
 #include "rollcall/meta.hpp"
 #include "rollcall/presence.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <array>
 #include <cmath>

@@ -1,6 +1,6 @@
 #include "base/encoding.hpp"
 #include "rollcall/meta.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <rapidcheck.h>
 

@@ -1,5 +1,5 @@
 #include "base/text.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 

@@ -1,7 +1,7 @@
 #include "rollcall/options.hpp"
 
 #include "base/down_period.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <functional>
 

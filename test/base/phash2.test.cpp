@@ -1,6 +1,6 @@
 #include "base/hash.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <rapidcheck.h>
 

@@ -2,7 +2,7 @@
 // branch.
 #include "base/platform.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <cstdlib>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 #include "rollcall/presence.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <limits>
 

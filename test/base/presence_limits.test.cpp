@@ -1,6 +1,6 @@
 #include "base/presence_rules.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <string>
 

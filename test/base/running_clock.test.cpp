@@ -1,6 +1,6 @@
 #include "base/running_clock.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace running_time {
 namespace {

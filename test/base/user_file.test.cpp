@@ -1,6 +1,6 @@
 #include "base/user_file.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <filesystem>
 #include <fstream>

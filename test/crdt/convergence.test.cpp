@@ -1,8 +1,8 @@
 // Clusters of stores without the protocol. Under loss, duplication, delays and interrupted
 // answers every copy stays sound and complete, and one round of answers makes all copies equal.
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/crdt/world.hpp"
-#include "test/sample.hpp"
+#include "test/support/sample.hpp"
 
 #include <rapidcheck.h>
 

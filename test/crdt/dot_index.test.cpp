@@ -1,6 +1,6 @@
 #include "crdt/dot_index.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <rapidcheck.h>
 

@@ -2,7 +2,7 @@
 #include "base/free_memory.hpp"
 
 #include "crdt/store.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/crdt/glibc_heap.hpp"
 #include "test/crdt/world.hpp"
 

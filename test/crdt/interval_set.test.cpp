@@ -1,6 +1,6 @@
 #include "crdt/interval_set.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <rapidcheck.h>
 

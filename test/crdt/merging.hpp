@@ -1,7 +1,7 @@
 // For tests of merges: one copy of a slice, and deltas to merge into it.
 #pragma once
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/crdt/world.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // The cost of held leaves. The simulation and the exhaustive search check when they are released.
 #include "crdt/slice.hpp"
-#include "test/catch.hpp"
 #include "test/crdt/world.hpp"
+#include "test/support/catch.hpp"
 
 TEST_CASE("a million held leaves are released in batches", "[large]") {
   using namespace rollcall;

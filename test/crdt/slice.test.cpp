@@ -1,7 +1,7 @@
 // Tests of slices: the clocks that a copy knows, the owner's removal log, and how answers are cut.
 #include "crdt/slice.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/crdt/world.hpp"
 
 #include <rapidcheck.h>

@@ -2,7 +2,7 @@
 // and dropped.
 #include "crdt/store.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/crdt/world.hpp"
 
 #include <algorithm>

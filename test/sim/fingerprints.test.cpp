@@ -4,7 +4,7 @@
 // An intended change of the protocol or of the simulation changes them. Then copy the new values
 // from the output of this test, and check them with both g++ and clang.
 #include "sim/run.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <cstdint>
 

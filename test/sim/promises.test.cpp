@@ -1,7 +1,7 @@
 #include "sim/promises.hpp"
 
-#include "test/catch.hpp"
 #include "test/cluster/gossip/running_cluster.hpp"
+#include "test/support/catch.hpp"
 
 #include <chrono>
 

@@ -1,6 +1,6 @@
 // A fixed set of random simulation runs. rollcall_sim runs any number of them.
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 #include "sim/run.hpp"
 
 #include <iostream>

@@ -2,7 +2,7 @@
 // check of their own.
 #include "sim/shrink.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 

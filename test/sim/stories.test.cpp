@@ -1,8 +1,8 @@
 // Scenarios for bugs that random runs do not show reliably, such as the one that each rule of
 // the protocol prevents.
-#include "sim/stories.hpp"
+#include "test/sim/scenarios/stories.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "sim/world.hpp"
 
 #include <string>

@@ -1,7 +1,7 @@
 // The world runs the driver of a real shard, including its inbox.
 #include "sim/world.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace std::chrono_literals;
 

@@ -1,7 +1,7 @@
 // Makes certificates with script/certs, in a temporary directory. A failure fails the test.
 #pragma once
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <cstdlib>
 #include <filesystem>

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "rollcall/rollcall.hpp"
-#include "test/catch.hpp"
-#include "test/eventually.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/eventually.hpp"
 
 #include <algorithm>
 #include <chrono>

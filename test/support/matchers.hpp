@@ -1,7 +1,7 @@
 // The matchers whose names differ between Catch2 2 and 3, by their names in version 3.
 #pragma once
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "tools/faults/proxy.hpp"
+#include "test/support/proxy.hpp"
 
 #include "base/descriptor.hpp"
 #include "cluster/mesh/backoff.hpp"

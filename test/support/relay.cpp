@@ -1,4 +1,4 @@
-#include "test/system/process/relay.hpp"
+#include "test/support/relay.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -34,7 +34,7 @@ int bound(std::uint16_t port) {
 constexpr std::uint16_t ports_per_block = 250;
 
 /// Returns the first port of a block that no other test process uses. A process holds its block by
-/// binding the first port for UDP until it exits. test/apps/gateway/clients/harness.mjs does the
+/// binding the first port for UDP until it exits. server/test/gateway/clients/harness.mjs does the
 /// same.
 std::uint16_t claim_port_block() {
   const int fd = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);

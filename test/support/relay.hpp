@@ -1,4 +1,4 @@
-// The proxy of tools/faults, in front of one port. It can delay, throttle, reset and refuse
+// The proxy of server/faults, in front of one port. It can delay, throttle, reset and refuse
 // connections, and it records their bytes.
 //
 //     relay to_a{port_of_a, {.delay = 100ms, .texts = {"secret"}}};
@@ -9,7 +9,7 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include "tools/faults/proxy.hpp"
+#include "test/support/proxy.hpp"
 
 #include <chrono>
 #include <cstddef>

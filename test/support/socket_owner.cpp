@@ -1,7 +1,7 @@
 // Finds the process at the other end of a loopback connection: sock_diag returns the inode of a
 // socket by its addresses, and /proc shows which process has it. Reading all of /proc/net/tcp
 // would take too long on a busy host.
-#include "tools/faults/proxy.hpp"
+#include "test/support/proxy.hpp"
 
 #include <arpa/inet.h>
 #include <cerrno>

@@ -2,7 +2,7 @@
 // is a bare CAF message between the same processes. Both carry the time of the steady
 // clock, which all processes of a host share.
 #include "bench/cluster/scenarios.hpp"
-#include "program/process/child_process.hpp"
+#include "cli/process/child_process.hpp"
 #include "rollcall/rollcall.hpp"
 
 #include <caf/io/middleman.hpp>

@@ -8,7 +8,7 @@
 // Except in `delay`, the times include both pipes and the JSON. It prints "NAME VALUE" for each
 // result.
 #include "bench/cluster/scenarios.hpp"
-#include "program/settings/command_line.hpp"
+#include "cli/settings/command_line.hpp"
 
 #include <boost/program_options.hpp>
 #include <fmt/format.h>

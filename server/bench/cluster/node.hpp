@@ -3,7 +3,7 @@
 // Thread-safety: none; only the thread that started it.
 #pragma once
 
-#include "program/process/driven_program.hpp"
+#include "cli/process/driven_program.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -2,7 +2,7 @@
 // bare relay. It prints "NAME VALUE" for each result. bench/README.md explains the names.
 #include "bench/gateway/crowd.hpp"
 #include "bench/gateway/relay.hpp"
-#include "program/process/child_process.hpp"
+#include "cli/process/child_process.hpp"
 
 #include <fmt/format.h>
 

@@ -1,6 +1,6 @@
-#include "program/commands/answers.hpp"
+#include "cli/commands/answers.hpp"
 
-#include "program/commands/departures.hpp"
+#include "cli/commands/departures.hpp"
 
 #include <string>
 

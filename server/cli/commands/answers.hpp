@@ -1,4 +1,4 @@
-// The JSON form of replicas and counters; that of presences and peers is in apps/json/.
+// The JSON form of replicas and counters; that of presences and peers is in server/json/.
 //
 // Pure: values in, members appended to a writer.
 #pragma once
@@ -9,7 +9,7 @@
 #include "rollcall/cluster.hpp"
 #include "rollcall/stats.hpp"
 #include "rollcall/story.hpp"
-#include "program/commands/arguments.hpp"
+#include "cli/commands/arguments.hpp"
 
 #include <cstddef>
 #include <map>

@@ -1,4 +1,4 @@
-#include "program/commands/arguments.hpp"
+#include "cli/commands/arguments.hpp"
 
 #include "base/safe_text.hpp"
 #include "base/text.hpp"

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "rollcall/meta.hpp"
-#include "program/commands/json_lines.hpp"
+#include "cli/commands/json_lines.hpp"
 
 #include <boost/json/value.hpp>
 

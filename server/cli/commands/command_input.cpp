@@ -1,4 +1,4 @@
-#include "program/commands/command_input.hpp"
+#include "cli/commands/command_input.hpp"
 
 #include <array>
 #include <cerrno>

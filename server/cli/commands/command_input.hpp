@@ -5,7 +5,7 @@
 // file ends the program, so that a node does not outlive the program that started it.
 #pragma once
 
-#include "program/process/interrupt.hpp"
+#include "cli/process/interrupt.hpp"
 
 #include <cstddef>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "program/commands/departures.hpp"
+#include "cli/commands/departures.hpp"
 
 #include <deque>
 #include <mutex>

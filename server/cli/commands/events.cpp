@@ -1,4 +1,4 @@
-#include "program/commands/events.hpp"
+#include "cli/commands/events.hpp"
 
 #include "json/writer.hpp"
 

@@ -7,8 +7,8 @@
 #include "rollcall/cluster.hpp"
 #include "rollcall/stats.hpp"
 #include "rollcall/tracker.hpp"
-#include "program/output/line_output.hpp"
-#include "program/output/log.hpp"
+#include "cli/output/line_output.hpp"
+#include "cli/output/log.hpp"
 
 #include <functional>
 #include <mutex>

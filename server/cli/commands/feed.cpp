@@ -1,11 +1,11 @@
-#include "program/commands/feed.hpp"
+#include "cli/commands/feed.hpp"
 
 #include "actors/messages/access.hpp"
 #include "actors/state/tracker_state.hpp"
 #include "actors/subscriptions/combined_diff.hpp"
 #include "json/names.hpp"
 #include "json/writer.hpp"
-#include "program/commands/answers.hpp"
+#include "cli/commands/answers.hpp"
 
 #include <algorithm>
 #include <tuple>

@@ -18,8 +18,8 @@
 #include "actors/subscriptions/roster_table.hpp"
 #include "rollcall/subscription.hpp"
 #include "rollcall/tracker.hpp"
-#include "program/commands/arguments.hpp"
-#include "program/output/line_output.hpp"
+#include "cli/commands/arguments.hpp"
+#include "cli/output/line_output.hpp"
 
 #include <chrono>
 #include <condition_variable>

@@ -1,4 +1,4 @@
-#include "program/commands/json_lines.hpp"
+#include "cli/commands/json_lines.hpp"
 
 #include "base/user_file.hpp"
 #include "json/read.hpp"

@@ -1,4 +1,4 @@
-#include "program/commands/lease_names.hpp"
+#include "cli/commands/lease_names.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -1,8 +1,8 @@
-#include "program/commands/session.hpp"
+#include "cli/commands/session.hpp"
 
 #include "base/text.hpp"
-#include "program/commands/answers.hpp"
-#include "program/output/log.hpp"
+#include "cli/commands/answers.hpp"
+#include "cli/output/log.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

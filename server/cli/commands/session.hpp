@@ -9,12 +9,12 @@
 #include "json/writer.hpp"
 #include "rollcall/cluster.hpp"
 #include "rollcall/tracker.hpp"
-#include "program/commands/arguments.hpp"
-#include "program/commands/feed.hpp"
-#include "program/commands/json_lines.hpp"
-#include "program/commands/lease_names.hpp"
-#include "program/output/line_output.hpp"
-#include "program/commands/stand_ins.hpp"
+#include "cli/commands/arguments.hpp"
+#include "cli/commands/feed.hpp"
+#include "cli/commands/json_lines.hpp"
+#include "cli/commands/lease_names.hpp"
+#include "cli/output/line_output.hpp"
+#include "cli/commands/stand_ins.hpp"
 
 #include <functional>
 #include <map>

@@ -1,7 +1,7 @@
 // The operations on leases.
-#include "program/commands/answers.hpp"
+#include "cli/commands/answers.hpp"
 #include "cluster/runtime/process_clock.hpp"
-#include "program/commands/session.hpp"
+#include "cli/commands/session.hpp"
 
 #include <chrono>
 #include <set>

@@ -1,8 +1,8 @@
 // The operations on the node: cluster, counters, subscriptions, the end.
 #include "actors/messages/access.hpp"
 #include "base/text.hpp"
-#include "program/commands/answers.hpp"
-#include "program/commands/session.hpp"
+#include "cli/commands/answers.hpp"
+#include "cli/commands/session.hpp"
 
 #include <chrono>
 

@@ -2,8 +2,8 @@
 #include "actors/messages/access.hpp"
 #include "base/presence_rules.hpp"
 #include "json/names.hpp"
-#include "program/commands/answers.hpp"
-#include "program/commands/session.hpp"
+#include "cli/commands/answers.hpp"
+#include "cli/commands/session.hpp"
 
 #include <algorithm>
 #include <chrono>

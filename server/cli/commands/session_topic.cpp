@@ -1,8 +1,8 @@
 // Operations on a topic: dispatch, resolve, why.
 #include "actors/messages/access.hpp"
 #include "cluster/mesh/waiter.hpp"
-#include "program/commands/answers.hpp"
-#include "program/commands/session.hpp"
+#include "cli/commands/answers.hpp"
+#include "cli/commands/session.hpp"
 
 namespace rollcall::tool {
 

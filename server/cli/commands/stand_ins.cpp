@@ -1,9 +1,9 @@
-#include "program/commands/stand_ins.hpp"
+#include "cli/commands/stand_ins.hpp"
 
 #include "cluster/runtime/caf_actors.hpp"
 #include "json/names.hpp"
 #include "json/writer.hpp"
-#include "program/output/log.hpp"
+#include "cli/output/log.hpp"
 
 #include <chrono>
 #include <future>

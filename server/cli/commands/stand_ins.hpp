@@ -7,8 +7,8 @@
 #pragma once
 
 #include "rollcall/detail/caf_includes.hpp"
-#include "program/commands/json_lines.hpp"
-#include "program/process/process_watch.hpp"
+#include "cli/commands/json_lines.hpp"
+#include "cli/process/process_watch.hpp"
 
 #include <atomic>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "program/demo/check.hpp"
+#include "cli/demo/check.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/value.hpp>

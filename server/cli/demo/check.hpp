@@ -2,7 +2,7 @@
 // running.
 #pragma once
 
-#include "program/demo/stage.hpp"
+#include "cli/demo/stage.hpp"
 
 namespace rollcall::tool::demo {
 

@@ -1,9 +1,9 @@
-#include "program/demo/demo.hpp"
+#include "cli/demo/demo.hpp"
 
-#include "program/settings/command_line.hpp"
-#include "program/demo/check.hpp"
-#include "program/demo/story.hpp"
-#include "program/settings/options.hpp"
+#include "cli/settings/command_line.hpp"
+#include "cli/demo/check.hpp"
+#include "cli/demo/story.hpp"
+#include "cli/settings/options.hpp"
 
 #include <boost/program_options.hpp>
 #include <fmt/format.h>

@@ -1,7 +1,7 @@
 // `rollcall demo`: three nodes, some people, and some failures.
 #pragma once
 
-#include "program/demo/web.hpp"
+#include "cli/demo/web.hpp"
 
 #include <string>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "program/demo/guest.hpp"
+#include "cli/demo/guest.hpp"
 
 #include <csignal>
 #include <iostream>

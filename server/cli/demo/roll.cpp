@@ -1,4 +1,4 @@
-#include "program/demo/roll.hpp"
+#include "cli/demo/roll.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/value.hpp>

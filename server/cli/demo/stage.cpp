@@ -1,4 +1,4 @@
-#include "program/demo/stage.hpp"
+#include "cli/demo/stage.hpp"
 
 #include "json/writer.hpp"
 

@@ -4,10 +4,10 @@
 // in any case.
 #pragma once
 
-#include "program/demo/roll.hpp"
-#include "program/demo/terminal.hpp"
-#include "program/demo/view.hpp"
-#include "program/process/driven_program.hpp"
+#include "cli/demo/roll.hpp"
+#include "cli/demo/terminal.hpp"
+#include "cli/demo/view.hpp"
+#include "cli/process/driven_program.hpp"
 
 #include <chrono>
 #include <functional>

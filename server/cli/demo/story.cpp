@@ -1,4 +1,4 @@
-#include "program/demo/story.hpp"
+#include "cli/demo/story.hpp"
 
 #include <fmt/format.h>
 

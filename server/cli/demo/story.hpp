@@ -1,7 +1,7 @@
 // The steps of the demo.
 #pragma once
 
-#include "program/demo/stage.hpp"
+#include "cli/demo/stage.hpp"
 
 namespace rollcall::tool::demo {
 

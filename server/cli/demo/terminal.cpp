@@ -1,4 +1,4 @@
-#include "program/demo/terminal.hpp"
+#include "cli/demo/terminal.hpp"
 
 #include <algorithm>
 #include <cctype>

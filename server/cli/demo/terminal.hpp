@@ -1,7 +1,7 @@
 // Writes styled lines to stdout, and redraws them in place on a terminal.
 #pragma once
 
-#include "program/demo/view.hpp"
+#include "cli/demo/view.hpp"
 
 #include <cstddef>
 #include <string>

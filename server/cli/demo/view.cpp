@@ -1,4 +1,4 @@
-#include "program/demo/view.hpp"
+#include "cli/demo/view.hpp"
 
 #include <fmt/format.h>
 

@@ -1,11 +1,11 @@
-#include "program/demo/web.hpp"
+#include "cli/demo/web.hpp"
 
 #include "json/writer.hpp"
-#include "program/settings/command_line.hpp"
-#include "program/demo/roll.hpp"
-#include "program/demo/stage.hpp"
-#include "program/process/driven_program.hpp"
-#include "program/settings/options.hpp"
+#include "cli/settings/command_line.hpp"
+#include "cli/demo/roll.hpp"
+#include "cli/demo/stage.hpp"
+#include "cli/process/driven_program.hpp"
+#include "cli/settings/options.hpp"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 // `rollcall demo --web`: a cluster to look at in a browser, until Ctrl-C.
 #pragma once
 
-#include "program/demo/terminal.hpp"
+#include "cli/demo/terminal.hpp"
 
 namespace rollcall::tool::demo {
 

@@ -1,13 +1,13 @@
-#include "program/gateway/command.hpp"
+#include "cli/gateway/command.hpp"
 
 #include "gateway/server_access.hpp"
 #include "gateway/shell/options.hpp"
-#include "program/commands/session.hpp"
+#include "cli/commands/session.hpp"
 #include "gateway/auth/mistakes.hpp"
-#include "program/commands/departures.hpp"
-#include "program/monitoring/health.hpp"
-#include "program/output/log.hpp"
-#include "program/node.hpp"
+#include "cli/commands/departures.hpp"
+#include "cli/monitoring/health.hpp"
+#include "cli/output/log.hpp"
+#include "cli/node.hpp"
 #include "rollcall/gateway.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // `rollcall gateway`: a node that browsers connect to.
 #pragma once
 
-#include "program/settings/option_reader.hpp"
+#include "cli/settings/option_reader.hpp"
 #include "rollcall/gateway_options.hpp"
 
 #include <string>

@@ -1,14 +1,14 @@
-#include "program/gateway/explain_command.hpp"
+#include "cli/gateway/explain_command.hpp"
 
 #include "base/safe_text.hpp"
 #include "base/text.hpp"
+#include "cli/gateway/command.hpp"
+#include "cli/node.hpp"
+#include "cli/settings/command_line.hpp"
 #include "gateway/auth/authenticator.hpp"
 #include "gateway/auth/explain.hpp"
 #include "gateway/net/https_client.hpp"
 #include "gateway/shell/options.hpp"
-#include "program/gateway/command.hpp"
-#include "program/node.hpp"
-#include "program/settings/command_line.hpp"
 
 #include <fmt/format.h>
 

@@ -1,14 +1,14 @@
-#include "program/gateway/token_command.hpp"
+#include "cli/gateway/token_command.hpp"
 
+#include "cli/gateway/explain_command.hpp"
+#include "cli/settings/command_line.hpp"
+#include "cli/settings/environment.hpp"
+#include "cli/settings/options.hpp"
 #include "gateway/auth/json_web_key.hpp"
 #include "gateway/auth/rules.hpp"
 #include "gateway/auth/tokens.hpp"
 #include "json/read.hpp"
 #include "json/to_meta.hpp"
-#include "program/gateway/explain_command.hpp"
-#include "program/settings/command_line.hpp"
-#include "program/settings/environment.hpp"
-#include "program/settings/options.hpp"
 
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>

@@ -1,10 +1,10 @@
-#include "program/monitoring/ask.hpp"
+#include "cli/monitoring/ask.hpp"
 
+#include "cli/monitoring/http_server.hpp"
+#include "cli/output/printable.hpp"
+#include "cli/settings/options.hpp"
 #include "cluster/mesh/address.hpp"
 #include "json/read.hpp"
-#include "program/monitoring/http_server.hpp"
-#include "program/output/printable.hpp"
-#include "program/settings/options.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>

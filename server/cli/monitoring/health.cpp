@@ -1,13 +1,13 @@
-#include "program/monitoring/health.hpp"
+#include "cli/monitoring/health.hpp"
 
 #include "actors/messages/access.hpp"
 #include "actors/shard/held_calls.hpp"
 #include "actors/state/node_state.hpp"
 #include "actors/state/tracker_state.hpp"
+#include "cli/commands/answers.hpp"
+#include "cli/monitoring/process_figures.hpp"
+#include "cli/output/log.hpp"
 #include "cluster/caf/tls.hpp"
-#include "program/commands/answers.hpp"
-#include "program/monitoring/process_figures.hpp"
-#include "program/output/log.hpp"
 #include "rollcall/metrics.hpp"
 #include "rollcall/version.hpp"
 

@@ -11,7 +11,7 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include "program/monitoring/http_server.hpp"
+#include "cli/monitoring/http_server.hpp"
 #include "rollcall/ready.hpp"
 
 #include <atomic>

@@ -1,4 +1,4 @@
-#include "program/monitoring/http_server.hpp"
+#include "cli/monitoring/http_server.hpp"
 
 #include "cluster/mesh/address.hpp"
 #include "gateway/basics/url.hpp"

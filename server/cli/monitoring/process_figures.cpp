@@ -1,4 +1,4 @@
-#include "program/monitoring/process_figures.hpp"
+#include "cli/monitoring/process_figures.hpp"
 
 #include <algorithm>
 #include <array>

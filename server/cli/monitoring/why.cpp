@@ -1,12 +1,12 @@
-#include "program/monitoring/why.hpp"
+#include "cli/monitoring/why.hpp"
 
 #include "base/enum_names.hpp"
 #include "base/user_file.hpp"
 #include "json/read.hpp"
-#include "program/monitoring/ask.hpp"
-#include "program/commands/json_lines.hpp"
-#include "program/output/printable.hpp"
-#include "program/settings/options.hpp"
+#include "cli/monitoring/ask.hpp"
+#include "cli/commands/json_lines.hpp"
+#include "cli/output/printable.hpp"
+#include "cli/settings/options.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>

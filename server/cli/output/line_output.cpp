@@ -1,4 +1,4 @@
-#include "program/output/line_output.hpp"
+#include "cli/output/line_output.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,11 +1,11 @@
-#include "program/output/log.hpp"
+#include "cli/output/log.hpp"
 
 #include "base/text.hpp"
 #include "base/log_throttle.hpp"
 #include "json/writer.hpp"
-#include "program/output/line_output.hpp"
-#include "program/output/printable.hpp"
-#include "program/output/systemd.hpp"
+#include "cli/output/line_output.hpp"
+#include "cli/output/printable.hpp"
+#include "cli/output/systemd.hpp"
 #include "rollcall/story.hpp"
 
 #include <fmt/format.h>

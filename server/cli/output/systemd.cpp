@@ -1,4 +1,4 @@
-#include "program/output/systemd.hpp"
+#include "cli/output/systemd.hpp"
 
 #include "base/descriptor.hpp"
 

@@ -1,10 +1,10 @@
-#include "program/phoenix/command.hpp"
+#include "cli/phoenix/command.hpp"
 
 #include "json/names.hpp"
 #include "phoenix/server.hpp"
-#include "program/output/log.hpp"
-#include "program/node.hpp"
-#include "program/phoenix/monitoring.hpp"
+#include "cli/output/log.hpp"
+#include "cli/node.hpp"
+#include "cli/phoenix/monitoring.hpp"
 
 #include <algorithm>
 #include <memory>

@@ -1,6 +1,6 @@
-#include "program/phoenix/monitoring.hpp"
+#include "cli/phoenix/monitoring.hpp"
 
-#include "program/output/log.hpp"
+#include "cli/output/log.hpp"
 #include "rollcall/metrics.hpp"
 
 #include <vector>

@@ -1,4 +1,4 @@
-#include "program/process/child_process.hpp"
+#include "cli/process/child_process.hpp"
 
 #include <algorithm>
 #include <cerrno>

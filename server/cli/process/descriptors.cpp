@@ -1,4 +1,4 @@
-#include "program/process/descriptors.hpp"
+#include "cli/process/descriptors.hpp"
 
 #include <fmt/format.h>
 

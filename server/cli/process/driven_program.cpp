@@ -1,4 +1,4 @@
-#include "program/process/driven_program.hpp"
+#include "cli/process/driven_program.hpp"
 
 #include <boost/json/parse.hpp>
 

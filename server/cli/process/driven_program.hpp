@@ -9,7 +9,7 @@
 // Thread-safety: see child_process.
 #pragma once
 
-#include "program/process/child_process.hpp"
+#include "cli/process/child_process.hpp"
 
 #include <boost/json/object.hpp>
 

@@ -1,7 +1,7 @@
-#include "program/process/end_guard.hpp"
+#include "cli/process/end_guard.hpp"
 
 #include "cluster/caf/gate.hpp"
-#include "program/output/log.hpp"
+#include "cli/output/log.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "program/process/interrupt.hpp"
+#include "cli/process/interrupt.hpp"
 
 #include <csignal>
 #include <cstdint>

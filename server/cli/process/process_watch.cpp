@@ -1,4 +1,4 @@
-#include "program/process/process_watch.hpp"
+#include "cli/process/process_watch.hpp"
 
 #include <cerrno>
 #include <cstring>

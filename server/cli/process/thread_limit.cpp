@@ -1,8 +1,8 @@
-#include "program/process/thread_limit.hpp"
+#include "cli/process/thread_limit.hpp"
 
 #include "base/platform.hpp"
-#include "program/output/log.hpp"
-#include "program/settings/options.hpp"
+#include "cli/output/log.hpp"
+#include "cli/settings/options.hpp"
 
 #include <fmt/format.h>
 

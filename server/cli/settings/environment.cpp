@@ -1,4 +1,4 @@
-#include "program/settings/environment.hpp"
+#include "cli/settings/environment.hpp"
 
 #include <algorithm>
 #include <cstdlib>

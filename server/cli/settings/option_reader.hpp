@@ -15,7 +15,7 @@
 #pragma once
 
 #include "base/option_table.hpp"
-#include "program/settings/settings_file.hpp"
+#include "cli/settings/settings_file.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "program/settings/options.hpp"
+#include "cli/settings/options.hpp"
 
 #include "base/text.hpp"
 

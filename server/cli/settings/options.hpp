@@ -4,8 +4,8 @@
 #pragma once
 
 #include "base/option_table.hpp"
-#include "program/output/log.hpp"
-#include "program/settings/option_reader.hpp"
+#include "cli/output/log.hpp"
+#include "cli/settings/option_reader.hpp"
 
 #include <functional>
 #include <optional>

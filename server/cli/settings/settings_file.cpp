@@ -1,4 +1,4 @@
-#include "program/settings/settings_file.hpp"
+#include "cli/settings/settings_file.hpp"
 
 #include "base/text.hpp"
 #include "base/user_file.hpp"

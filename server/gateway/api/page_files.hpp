@@ -1,4 +1,4 @@
-// The files of apps/gateway/page/, which the build embeds in the program.
+// The files of server/gateway/page/, which the build embeds in the program.
 #pragma once
 
 #include <string_view>

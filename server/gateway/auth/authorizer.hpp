@@ -83,7 +83,7 @@ std::string denial_text(const grant&, const access_request&, denial);
 /// Returns the field `phx_sender` as JSON text. `channel_key` counts if any key may be used.
 std::string sender_json(const access_decision&, std::string_view channel_key = {});
 
-/// The nodes of a cluster find each other by such topics (apps/phoenix/options.hpp).
+/// The nodes of a cluster find each other by such topics (server/phoenix/options.hpp).
 inline bool is_reserved_topic(std::string_view topic) noexcept {
   return topic.starts_with("rollcall:");
 }

@@ -1,5 +1,5 @@
 // The format of the file in which a gateway stores its bans: a header, and one record in each line.
-// Records are appended, and a reader merges them. apps/gateway/bounds.md describes it.
+// Records are appended, and a reader merges them. server/gateway/bounds.md describes it.
 //
 // Pure.
 #pragma once

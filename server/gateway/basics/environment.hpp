@@ -1,6 +1,6 @@
 // Everything that the gateway's logic needs from outside: time, randomness, the tracker, the other
-// gateways and the disk. gateway/shell implements it with Asio and CAF, and sim/gateway on virtual
-// time.
+// gateways and the disk. gateway/shell implements it with Asio and CAF, and server/sim/gateway on
+// virtual time.
 //
 // No operation delivers its result before it returns. Thread-safety: the gateway's thread only.
 #pragma once
@@ -65,7 +65,7 @@ public:
   virtual void untrack_lease(const lease&, answer) = 0;
 };
 
-/// A message from one gateway to another. apps/gateway/peers/messages.hpp encodes and decodes it.
+/// A message from one gateway to another. server/gateway/peers/messages.hpp encodes and decodes it.
 struct peer_message {
   std::string from;
   std::string what;

@@ -1,5 +1,5 @@
 // The sizes of the gateway's own queues. Users do not set them; tests and the simulation make them
-// small. apps/gateway/bounds.md lists them.
+// small. server/gateway/bounds.md lists them.
 #pragma once
 
 #include <chrono>

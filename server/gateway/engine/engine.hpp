@@ -1,7 +1,7 @@
 // The logic of a gateway: sessions, rooms, long polls, leases and the relay to other gateways.
 //
 // It has no sockets, actors, threads or clock. Its inputs are calls, and all its effects go through
-// an `environment` or a `transport`, so the same inputs give the same outputs (sim/gateway).
+// an `environment` or a `transport`, so the same inputs give the same outputs (server/sim/gateway).
 //
 // Thread-safety: the gateway's thread only.
 #pragma once

@@ -3,7 +3,7 @@
 // Each turn of the event loop has a short slice for each of the two, so timers, HTTP requests and
 // the tracker's answers never wait for long, however many clients are busy.
 //
-// Pure: the caller provides the clock, and runs the turns (`socket_scheduler`, sim/gateway).
+// Pure: the caller provides the clock, and runs the turns (`socket_scheduler`, server/sim/gateway).
 #pragma once
 
 #include "gateway/load/load_control.hpp"

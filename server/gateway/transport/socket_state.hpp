@@ -1,7 +1,7 @@
 // The state of one WebSocket: what is read, held back and written, and when the connection ends.
 //
 // A driver derives from it and carries out the input and output: server/web_socket.cpp with Asio,
-// and sim/gateway on virtual time.
+// and server/sim/gateway on virtual time.
 //
 // While the kernel takes no more, events wait in a queue of their own. They are written only when
 // nothing else waits, so presences and replies do not wait behind all the events of a slow client.

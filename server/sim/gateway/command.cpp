@@ -1,6 +1,6 @@
 // `rollcall_sim gateway`: the command line of the gateway simulation.
 #include "sim/gateway/run.hpp"
-#include "sim/seed_search.hpp"
+#include "test/support/seed_search.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -1,5 +1,5 @@
 // A client in a browser. It keeps its channels and lists by the rules of phoenix.js, on which
-// realtime-js is built; test/apps/gateway/clients/model.test.mjs compares it with both packages.
+// realtime-js is built; server/test/gateway/clients/model.test.mjs compares it with both packages.
 #pragma once
 
 #include "gateway/channels/frame.hpp"

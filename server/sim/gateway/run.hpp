@@ -1,7 +1,7 @@
 // Simulates gateways and their clients on a simulated cluster, on virtual time, from one seed.
 //
-// The gateways are real engines (apps/gateway/engine) on real gossip machines (sim/world.hpp). The
-// kernel, the balancer, the actors of the tracker and the clients are models. A run checks:
+// The gateways are real engines (server/gateway/engine) on real gossip machines (sim/world.hpp).
+// The kernel, the balancer, the actors of the tracker and the clients are models. A run checks:
 //
 //   G1  at rest, each client's list is what its gateway's node has
 //   G2  at rest, a topic has exactly the presences of the connected clients and the live leases

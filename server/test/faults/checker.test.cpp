@@ -1,7 +1,7 @@
 // The checker of rollcall_faults must accept correct histories, and find each kind of error.
-#include "tools/faults/checker.hpp"
+#include "faults/checker.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 

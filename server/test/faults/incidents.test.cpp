@@ -1,6 +1,6 @@
-#include "tools/faults/incidents.hpp"
+#include "faults/incidents.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <set>
 

@@ -1,7 +1,7 @@
 // `key_watch` must report each key that is absent for a moment during a deploy.
-#include "tools/faults/key_watch.hpp"
+#include "faults/key_watch.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using rollcall::faults::key_watch;
 using keys = key_watch::keys;

@@ -1,6 +1,6 @@
-#include "tools/faults/load.hpp"
+#include "faults/load.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <map>
 #include <set>

@@ -1,10 +1,10 @@
 // The proxy between the nodes knows which of them it joins: the harness relies on that to find
 // links that pass beside it, where no fault would reach them.
-#include "tools/faults/proxy.hpp"
+#include "test/support/proxy.hpp"
 
 #include "base/descriptor.hpp"
-#include "test/catch.hpp"
-#include "test/eventually.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/eventually.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,6 +1,6 @@
-#include "tools/faults/schedule.hpp"
+#include "faults/schedule.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <map>
 #include <set>

@@ -9,7 +9,7 @@
 #include "gateway/auth/rules.hpp"
 #include "gateway/auth/sender.hpp"
 #include "gateway/channels/frame.hpp"
-#include "test/system/fuzz/target.hpp"
+#include "test/support/fuzz/target.hpp"
 
 #include <algorithm>
 

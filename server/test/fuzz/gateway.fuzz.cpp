@@ -5,7 +5,7 @@
 #include "gateway/auth/origin.hpp"
 #include "gateway/basics/url.hpp"
 #include "gateway/channels/client.hpp"
-#include "test/system/fuzz/target.hpp"
+#include "test/support/fuzz/target.hpp"
 
 #include <map>
 #include <set>

@@ -6,8 +6,8 @@
 #include "json/read.hpp"
 #include "json/to_meta.hpp"
 #include "json/writer.hpp"
-#include "test/system/fuzz/target.hpp"
-#include "program/commands/arguments.hpp"
+#include "test/support/fuzz/target.hpp"
+#include "cli/commands/arguments.hpp"
 
 namespace rollcall::fuzz::of_json_lines {
 

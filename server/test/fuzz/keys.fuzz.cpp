@@ -6,7 +6,7 @@
 #include "gateway/auth/json_web_key.hpp"
 #include "gateway/auth/key_url.hpp"
 #include "gateway/auth/signing_keys.hpp"
-#include "test/system/fuzz/target.hpp"
+#include "test/support/fuzz/target.hpp"
 
 #include <algorithm>
 #include <openssl/evp.h>

@@ -5,8 +5,8 @@
 
 #include "base/text.hpp"
 #include "test/system/fuzz/live_machine.hpp"
-#include "test/system/fuzz/target.hpp"
-#include "program/settings/options.hpp"
+#include "test/support/fuzz/target.hpp"
+#include "cli/settings/options.hpp"
 
 #include <sys/mman.h>
 #include <unistd.h>

@@ -2,7 +2,7 @@
 #include "phoenix/bridge.hpp"
 #include "phoenix/meta_terms.hpp"
 #include "phoenix/pg_scope.hpp"
-#include "test/system/fuzz/target.hpp"
+#include "test/support/fuzz/target.hpp"
 
 namespace rollcall::fuzz::of_phoenix {
 

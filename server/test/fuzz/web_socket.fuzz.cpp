@@ -4,7 +4,7 @@
 // A message is within the limit and of a known kind, and a control frame is short. The pieces make
 // no difference, and bytes that are kept are the begin of a frame whose end is missing.
 #include "gateway/transport/message_reader.hpp"
-#include "test/system/fuzz/target.hpp"
+#include "test/support/fuzz/target.hpp"
 
 #include <algorithm>
 #include <span>

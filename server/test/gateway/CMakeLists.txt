@@ -39,7 +39,7 @@ rollcall_light(gateway_application)
 add_test(NAME gateway_exit COMMAND test_gateway_sockets "[exit]")
 set_tests_properties(gateway_exit PROPERTIES LABELS gateway TIMEOUT 300)
 
-# The simulation of gateways (sim/gateway), and the comparison of its clients with the real packages.
+# The simulation of gateways (server/sim/gateway), and the comparison of its clients with the real packages.
 if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim COMMAND rollcall_sim gateway --seeds 1000)
   # A restarted seed holds a long poll until its peers have dialed it.

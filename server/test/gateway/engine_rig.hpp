@@ -1,5 +1,5 @@
 // Gateway engines on virtual time, with a tracker, links and sockets that move only when a test
-// says so. sim/gateway runs the same engines under random faults; this is for exact cases.
+// says so. server/sim/gateway runs the same engines under random faults; this is for exact cases.
 #pragma once
 
 #include "crdt/table/presence_table.hpp"

@@ -1,4 +1,4 @@
-// One process of the tour (test/apps/gateway/clients/tour.test.mjs). It runs the examples' own
+// One process of the tour (server/test/gateway/clients/tour.test.mjs). It runs the examples' own
 // code, and takes commands as JSON Lines. What the examples print goes to stderr.
 //
 //     tour_node node --listen ADDRESS NAME CLUSTER ADVERTISE SEED...

@@ -1,8 +1,8 @@
 // Guarantees of the README, each with the tag that the README names. Nodes inherit the
 // environment, so a variable can switch a feature off to show that its check fails.
 #include "rollcall/rollcall.hpp"
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/catch.hpp"
 
 #include <fmt/format.h>
 

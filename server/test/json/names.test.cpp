@@ -1,6 +1,6 @@
 #include "json/names.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <set>
 

@@ -2,7 +2,7 @@
 
 #include "json/ignored_member.hpp"
 #include "json/to_meta.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <charconv>
 #include <cmath>

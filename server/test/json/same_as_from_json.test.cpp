@@ -1,7 +1,7 @@
 // The library parses JSON without Boost (meta::from_json). Both parsers must agree.
 #include "json/read.hpp"
 #include "json/to_meta.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <iterator>
 #include <optional>

@@ -2,7 +2,7 @@
 #include "phoenix/bridge.hpp"
 
 #include "phoenix/pg_scope.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 

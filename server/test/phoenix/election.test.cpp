@@ -1,7 +1,7 @@
 #include "phoenix/election.hpp"
 
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 #include <algorithm>
 #include <array>

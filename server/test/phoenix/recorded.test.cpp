@@ -2,7 +2,7 @@
 // same bytes.
 #include "phoenix/message.hpp"
 #include "phoenix/meta_terms.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <filesystem>
 #include <fstream>
@@ -19,7 +19,7 @@ struct recording {
 
 std::vector<recording> recordings(std::string_view with = "") {
   std::vector<recording> all;
-  for (const auto& file : fs::directory_iterator(ROLLCALL_SOURCE_DIR "/test/apps/phoenix/data")) {
+  for (const auto& file : fs::directory_iterator(ROLLCALL_SOURCE_DIR "/server/test/phoenix/data")) {
     const auto name = file.path().filename().string();
     if (file.path().extension() != ".etf" || name.find(with) == std::string::npos) continue;
     std::ifstream in(file.path(), std::ios::binary);

@@ -1,6 +1,6 @@
 #include "phoenix/remote_calls.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall::phoenix;
 

@@ -1,7 +1,7 @@
 #include "phoenix/term.hpp"
 
 #include "phoenix/meta_terms.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::phoenix;

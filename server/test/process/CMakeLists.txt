@@ -6,7 +6,7 @@ add_dependencies(rollcall_process_harness rollcall_program)
 rollcall_target(rollcall_process_harness)
 
 # The program that script/demo builds. It rejects what it was built without.
-set(expect ${PROJECT_SOURCE_DIR}/test/tree/docs/expect)
+set(expect ${PROJECT_SOURCE_DIR}/test/support/expect)
 add_test(NAME demo COMMAND ${expect} "all agree" $<TARGET_FILE:rollcall_demo> --pace 0)
 add_test(NAME demo_without_http
          COMMAND ${expect} "run script/demo --web.*no HTTP server" sh -c

@@ -1,6 +1,6 @@
 // A driver may replace what it knows by an answer: no event before it tells of a later state.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/catch.hpp"
 
 #include <boost/json/array.hpp>
 #include <fmt/format.h>

@@ -1,6 +1,6 @@
 // A copy of a presence is damaged in the memory of a real node: the audit has to repair it.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 // Nodes whose output is not read, that lack file descriptors, or whose seeds are host names.
-#include "test/catch.hpp"
-#include "test/localhost.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/localhost.hpp"
+#include "test/process/harness.hpp"
 
 #include <boost/json/array.hpp>
 

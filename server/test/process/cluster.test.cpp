@@ -1,6 +1,6 @@
 // Clusters of real nodes: shared presences, a late join, many presences, several shards.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
 
 #include <boost/json/array.hpp>
 

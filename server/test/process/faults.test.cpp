@@ -1,6 +1,6 @@
 // Nodes that are killed, suspended, cut off, and come back.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
 
 #include <algorithm>
 

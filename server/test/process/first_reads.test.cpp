@@ -1,6 +1,6 @@
 // The commands of a node that has just started give no incomplete answer.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/catch.hpp"
 
 #include <boost/json/serialize.hpp>
 

@@ -1,6 +1,6 @@
 // A node with a fixed port and no seeds gives no incomplete answer after a restart.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/catch.hpp"
 
 #include <boost/json/serialize.hpp>
 

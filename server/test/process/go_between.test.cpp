@@ -1,7 +1,7 @@
 // Two nodes that cannot reach each other, and others that reach both: presences through a third.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
-#include "test/system/process/relay.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/relay.hpp"
 
 #include <boost/json/array.hpp>
 

@@ -1,7 +1,7 @@
 // SIGHUP: it ends what runs in a terminal that is closed, and asks everything else to read its
 // files again.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/catch.hpp"
 
 #include <csignal>
 #include <fcntl.h>

@@ -1,9 +1,9 @@
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
 
 #include "json/writer.hpp"
-#include "test/catch.hpp"
-#include "test/eventually.hpp"
-#include "test/system/process/relay.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/eventually.hpp"
+#include "test/support/relay.hpp"
 
 #include <boost/json/array.hpp>
 

@@ -7,7 +7,7 @@
 // All processes end with the test. Functions wait by polling, with a generous time limit.
 #pragma once
 
-#include "program/process/driven_program.hpp"
+#include "cli/process/driven_program.hpp"
 
 #include <boost/json/value.hpp>
 

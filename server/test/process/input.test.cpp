@@ -1,8 +1,8 @@
 // Bad arguments, commands and peers: a node refuses them with an error, and keeps working.
 // Also: the order of answers, and the end by `quit`, by signals and with the input.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
-#include "test/system/process/relay.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/relay.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>

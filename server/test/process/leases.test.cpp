@@ -1,6 +1,6 @@
 // Leases that are tracked, renewed and untracked by commands to a real node.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
 
 #include <csignal>
 

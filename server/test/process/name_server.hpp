@@ -2,7 +2,7 @@
 // tests with `unshare --net --mount`.
 #pragma once
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <arpa/inet.h>
 #include <fstream>

@@ -1,6 +1,6 @@
 // Pages from a `rollcall node` in another process.
-#include "test/actors/fixture.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/fixture.hpp"
 
 #include <cstdlib>
 

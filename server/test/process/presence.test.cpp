@@ -1,6 +1,6 @@
 // Presences on two real nodes: track, update, untrack, and the end of their actor, process or node.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
 
 #include <boost/json/array.hpp>
 

@@ -1,7 +1,7 @@
 // Programs without commands on their input, as services are started. None of these tests measures
 // time: the log says why a program has ended.
-#include "program/process/child_process.hpp"
-#include "test/catch.hpp"
+#include "cli/process/child_process.hpp"
+#include "test/support/catch.hpp"
 
 #include <array>
 #include <csignal>

@@ -1,8 +1,8 @@
 // Nodes whose host names cannot be looked up, since the name server never answers. Hidden, since it
 // needs a network namespace of its own: see name_server.hpp.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
-#include "test/system/process/name_server.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
+#include "test/process/name_server.hpp"
 
 using namespace rollcall::test;
 using namespace std::chrono_literals;

@@ -1,8 +1,8 @@
 // Where real programs take their settings from: command line, environment,
 // settings file. Also what Kubernetes puts into the environment, secrets, and
 // the log as JSON.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/catch.hpp"
 
 #include <boost/json/parse.hpp>
 

@@ -1,8 +1,8 @@
 // A peer stops reading while much data is sent to it: the sender's memory stays bounded, other
 // peers are served, the sender can shut down, and the peer catches up when it reads again. The
 // periods are short, so a few seconds are enough: after `down_period` nothing more is sent.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
 
 #include <algorithm>
 #include <fstream>

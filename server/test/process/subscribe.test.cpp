@@ -1,6 +1,6 @@
 // The state that a subscription begins with, plus the diffs after it, always equals `list`.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
 
 #include <boost/json/array.hpp>
 

@@ -1,6 +1,6 @@
 // Syncs between a tracker in this process and a `rollcall node` of another version.
-#include "test/actors/fixture.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/fixture.hpp"
 
 #include <cstdlib>
 

@@ -1,8 +1,8 @@
 // Real nodes with TLS, and without it beyond loopback: who may join, and what the nodes log.
 // script/certs makes the certificates.
-#include "test/catch.hpp"
-#include "test/certificates.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/certificates.hpp"
+#include "test/process/harness.hpp"
 
 #include <algorithm>
 #include <cstdlib>

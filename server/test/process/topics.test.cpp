@@ -1,8 +1,8 @@
 // Commands of a real node about a topic: `dispatch`, `count`, and `why` for the history of a key.
 #include "base/descriptor.hpp"
 #include "rollcall/rollcall.hpp"
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
 
 #include <algorithm>
 #include <cstdio>

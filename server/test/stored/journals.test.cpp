@@ -1,7 +1,7 @@
-// The journals in test/data/stored, which earlier releases have written.
-#include "program/monitoring/why.hpp"
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+// The journals in server/test/data/stored, which earlier releases have written.
+#include "cli/monitoring/why.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/catch.hpp"
 
 #include <fmt/format.h>
 
@@ -23,7 +23,7 @@ struct stored_change {
 };
 
 std::string journal_of(const std::string& release) {
-  return ROLLCALL_SOURCE_DIR "/test/data/stored/" + release + "/journal";
+  return ROLLCALL_SOURCE_DIR "/server/test/data/stored/" + release + "/journal";
 }
 
 /// Returns the output of `rollcall why`, which must skip no line.

@@ -1,9 +1,9 @@
-// The settings files in test/data/stored. Each case checks every value of its file, except
+// The settings files in server/test/data/stored. Each case checks every value of its file, except
 // clock-sample-periods, which has no effect and is only skipped.
-#include "program/gateway/command.hpp"
-#include "program/settings/options.hpp"
+#include "cli/gateway/command.hpp"
+#include "cli/settings/options.hpp"
 #include "rollcall/config.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <filesystem>
 
@@ -15,7 +15,7 @@ using strings = std::vector<std::string>;
 
 /// The files name the file `passphrase` by a relative path.
 void enter_stored_files() {
-  std::filesystem::current_path(ROLLCALL_SOURCE_DIR "/test/data/stored");
+  std::filesystem::current_path(ROLLCALL_SOURCE_DIR "/server/test/data/stored");
 }
 
 rollcall::tool::node_options open_in_cli(const std::string& file,

@@ -1,10 +1,10 @@
 // A lost link is restored soon although the nodes have very many other addresses to dial and names
 // to look up. Hidden, since it needs a network namespace of its own: see name_server.hpp.
-#include "test/catch.hpp"
-#include "test/system/hostile/member.hpp"
-#include "test/system/process/harness.hpp"
-#include "test/system/process/name_server.hpp"
-#include "test/system/process/relay.hpp"
+#include "test/support/catch.hpp"
+#include "test/cluster/caf/member.hpp"
+#include "test/process/harness.hpp"
+#include "test/process/name_server.hpp"
+#include "test/support/relay.hpp"
 
 #include <boost/json/array.hpp>
 

@@ -1,7 +1,7 @@
 // One contract for every kind of callback (actors/callbacks/callback_gate.hpp). Each test runs
 // for each row of the table `kinds`.
-#include "test/actors/fixture.hpp"
-#include "test/matchers.hpp"
+#include "test/support/fixture.hpp"
+#include "test/support/matchers.hpp"
 
 #include <atomic>
 #include <future>

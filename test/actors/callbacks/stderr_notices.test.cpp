@@ -1,6 +1,6 @@
 // Notices that a program has sent to stderr.
 #include "actors/callbacks/notices.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <cstdio>
 #include <unistd.h>

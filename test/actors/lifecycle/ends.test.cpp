@@ -1,6 +1,6 @@
 // When `cancel` or `stop` has returned, no callback runs any more, and the remaining handles are
 // safe to use. Also: threads and exceptions of callbacks.
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 #include <fstream>

@@ -1,6 +1,6 @@
 #include "actors/lifecycle/lifecycle.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <random>
 #include <vector>

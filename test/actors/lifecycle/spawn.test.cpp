@@ -3,7 +3,7 @@
 #include "actors/messages/start_gate.hpp"
 #include "actors/state/node_state.hpp"
 #include "actors/state/tracker_state.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <caf/actor_registry.hpp>
 

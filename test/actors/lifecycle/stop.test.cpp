@@ -2,7 +2,7 @@
 #include "cluster/runtime/caf_system.hpp"
 #include "rollcall/request.hpp"
 #include "rollcall/service.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 #include <future>

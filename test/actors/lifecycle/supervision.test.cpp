@@ -1,8 +1,8 @@
 // Parts of the actors' contract that random schedules (schedules/) reach seldom or never.
 #include "actors/messages/access.hpp"
 #include "actors/state/node_state.hpp"
-#include "test/actors/fixture.hpp"
-#include "test/open_descriptors.hpp"
+#include "test/support/fixture.hpp"
+#include "test/support/open_descriptors.hpp"
 
 #include <caf/io/middleman.hpp>
 

@@ -3,8 +3,8 @@
 
 #include "actors/callbacks/notices.hpp"
 #include "actors/messages/unread_options.hpp"
-#include "test/actors/fixture.hpp"
-#include "test/catch.hpp"
+#include "test/support/fixture.hpp"
+#include "test/support/catch.hpp"
 
 #include <filesystem>
 #include <fstream>

@@ -1,6 +1,6 @@
 // What --dump-config prints of rollcall's options.
 #include "rollcall/config.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <sstream>
 

@@ -1,5 +1,5 @@
 // The lists that rollcall returns in an `expected`.
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <future>
 #include <type_traits>

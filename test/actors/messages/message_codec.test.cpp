@@ -1,7 +1,7 @@
 // The codec must agree with CAF's own serialization, whatever it has seen before.
 #include "actors/messages/message_codec.hpp"
 
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 TEST_CASE("message_codec: it writes and reads what CAF does, and rejects other lengths") {
   fixture::test_system system;

@@ -1,6 +1,6 @@
 #include "actors/messages/message_size.hpp"
 
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 namespace {
 

@@ -1,6 +1,6 @@
 // Types of the application as metas: meta::from and meta_view::as.
 #include "rollcall/messages.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <array>
 #include <chrono>

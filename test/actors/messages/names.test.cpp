@@ -1,7 +1,7 @@
 // The names that programs print and compare: of enumerators, error codes and the version.
 #include "rollcall/rollcall.hpp"
 #include "rollcall/version.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <fmt/format.h>
 

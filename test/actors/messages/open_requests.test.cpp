@@ -3,7 +3,7 @@
 
 #include "actors/messages/call.hpp"
 #include "cluster/runtime/caf_system.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 using namespace fixture;
 

@@ -1,5 +1,5 @@
 // CAF 1.x prints rollcall's values.
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #if !ROLLCALL_CAF_0
 

@@ -1,6 +1,6 @@
 // Values under CAF's inspectors: the binary form is frozen, and the JSON form is readable.
 #include "rollcall/type_ids.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 // The timers and tasks of a shard send no more messages than necessary, and ignore old ones.
 #include "actors/messages/shard_timers.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <vector>
 

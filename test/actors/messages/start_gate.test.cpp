@@ -1,7 +1,7 @@
 // The gate that holds back work until a tracker or a node has started.
 #include "actors/messages/start_gate.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <string>
 

@@ -1,6 +1,6 @@
 // rollcall's timers, and the timeouts of `send_request`.
 #include "cluster/runtime/timer_queue.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <future>
 #include <numeric>

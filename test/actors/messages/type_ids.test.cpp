@@ -1,6 +1,6 @@
 // CAF 1.x sends the number of a type to other processes, and CAF 0.17 its name.
 #include "actors/messages/call.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <fstream>
 #include <map>

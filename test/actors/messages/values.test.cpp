@@ -1,7 +1,7 @@
 // Values of rollcall in programs of users: as text for people, and in their own messages.
 #include "rollcall/rollcall.hpp"
 #include "rollcall/type_ids.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <caf/deep_to_string.hpp>
 #include <fmt/ranges.h>

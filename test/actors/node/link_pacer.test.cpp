@@ -1,7 +1,7 @@
 // The pacing of readers' messages on a link.
 #include "actors/node/link_pacer.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <vector>
 

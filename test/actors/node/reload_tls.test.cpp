@@ -1,6 +1,6 @@
 // What a program asks of its node's handle: its address, and to read the TLS files again.
-#include "test/actors/fixture.hpp"
-#include "test/certificates.hpp"
+#include "test/support/certificates.hpp"
+#include "test/support/fixture.hpp"
 
 using namespace fixture;
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "test/actors/schedules/client.hpp"
-#include "test/system/process/relay.hpp"
+#include "test/support/relay.hpp"
 
 namespace schedules {
 

@@ -1,7 +1,7 @@
 // Calls that make an actor, in a thread that has never used CAF. With a CAF whose log level is
 // DEBUG or TRACE, they crash unless the thread gets the system's log.
 #include "rollcall/service.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 namespace plain_threads {
 namespace {

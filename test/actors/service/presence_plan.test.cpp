@@ -1,7 +1,7 @@
 #include "actors/service/presence_plan.hpp"
 
 #include "actors/tracker/retry_pacer.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <deque>
 #include <map>

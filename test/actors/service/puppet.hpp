@@ -4,7 +4,7 @@
 
 #include "actors/messages/call.hpp"
 #include "rollcall/service.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <optional>
 

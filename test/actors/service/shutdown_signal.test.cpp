@@ -1,5 +1,5 @@
 #include "rollcall/service.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <csignal>
 

@@ -2,7 +2,7 @@
 #include "actors/shard/actor_monitors.hpp"
 
 #include "actors/messages/call.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 using namespace fixture;
 

@@ -1,6 +1,6 @@
 #include "actors/shard/ask_shares.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace ask_shares_test {
 

@@ -2,7 +2,7 @@
 #include "actors/shard/change_recorder.hpp"
 
 #include "rollcall/meta.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace {
 

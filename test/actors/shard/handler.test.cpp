@@ -1,6 +1,6 @@
 #include "actors/callbacks/callbacks.hpp"
 #include "cluster/runtime/own_threads.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 

@@ -1,6 +1,6 @@
 #include "actors/shard/held_calls.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace held_calls_test {
 namespace {

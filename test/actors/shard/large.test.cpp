@@ -1,4 +1,4 @@
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 #include <bit>

@@ -1,6 +1,6 @@
 #include "actors/shard/lease_table.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <map>
 #include <random>

@@ -1,7 +1,7 @@
 // A shard that gets more calls than it can serve, on virtual time and as an actor.
 #include "actors/shard/load_shedder.hpp"
 
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 #include <deque>

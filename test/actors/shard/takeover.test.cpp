@@ -4,7 +4,7 @@
 
 #include "cluster/gossip/diff_builder.hpp"
 #include "crdt/store.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/crdt/merging.hpp"
 
 using namespace rollcall;

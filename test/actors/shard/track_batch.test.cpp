@@ -1,7 +1,7 @@
 // A batch of tracks keeps its replies until it is published.
 #include "actors/shard/track_batch.hpp"
 
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 using namespace fixture;
 

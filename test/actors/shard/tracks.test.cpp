@@ -1,7 +1,7 @@
 // Tracks that wait in a shard's mailbox together are published in one step, but each has its own
 // diff and its own answer.
 #include "actors/messages/call.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 #include <future>

@@ -1,6 +1,6 @@
 // A shard wakes the callers of queued updates together.
 #include "cluster/runtime/caf_system.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 

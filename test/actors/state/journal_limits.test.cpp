@@ -1,5 +1,5 @@
 // The limits of a tracker reach its journal. ../why.test.cpp tests the journal itself.
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <filesystem>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 // How the syncs of a tracker share their requests, and how the replies of its shards combine.
 #include "actors/state/sync_groups.hpp"
 
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 using namespace fixture;
 using rollcall::actors::sync_groups;

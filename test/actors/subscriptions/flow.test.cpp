@@ -4,7 +4,7 @@
 #if !ROLLCALL_CAF_0
 
 #  include "test/actors/virtual_nodes.hpp"
-#  include "test/matchers.hpp"
+#  include "test/support/matchers.hpp"
 
 #  include <caf/io/middleman.hpp>
 #  include <caf/json_reader.hpp>

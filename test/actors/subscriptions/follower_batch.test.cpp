@@ -2,7 +2,7 @@
 #include "actors/subscriptions/follower_batch.hpp"
 
 #include "crdt/store.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 using namespace fixture;
 

@@ -1,6 +1,6 @@
 #include "actors/subscriptions/missed_changes.hpp"
 
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <map>
 

@@ -1,5 +1,5 @@
 // What handlers, subscribers and rosters are told. schedules/histories.cpp checks it at random.
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 

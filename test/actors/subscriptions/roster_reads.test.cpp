@@ -1,6 +1,6 @@
 #include "actors/subscriptions/roster_reads.hpp"
 
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 namespace roster_read_tests {
 

@@ -1,8 +1,8 @@
 #include "actors/subscriptions/roster_table.hpp"
 
 #include "crdt/table/presence_table.hpp"
-#include "test/catch.hpp"
 #include "test/crdt/glibc_heap.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -2,7 +2,7 @@
 // again.
 #include "actors/subscriptions/subscription_table.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using rollcall::actors::subscriber_credit;
 using verdict = subscriber_credit::verdict;

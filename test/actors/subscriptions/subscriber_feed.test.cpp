@@ -2,7 +2,7 @@
 #include "actors/subscriptions/subscriber_feed.hpp"
 
 #include "crdt/store.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 using namespace fixture;
 

@@ -1,7 +1,7 @@
 // Which subscribers get which topics of a diff.
 #include "actors/subscriptions/subscription_table.hpp"
 
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <map>
 #include <random>

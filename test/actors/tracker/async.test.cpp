@@ -1,6 +1,6 @@
 // Operations that do not block: from actors, and with a callback or a future from other code.
 #include "actors/callbacks/async_calls.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 #include <future>

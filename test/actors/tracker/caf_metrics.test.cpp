@@ -1,6 +1,6 @@
 #include "rollcall/caf_metrics.hpp"
 
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 using namespace fixture;
 

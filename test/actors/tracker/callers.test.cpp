@@ -1,7 +1,7 @@
 // Ordinary actors run in the threads of CAF's scheduler and may call every blocking function,
 // however many of them do so at the same time.
 #include "cluster/runtime/caf_system.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 #include <fstream>

@@ -1,5 +1,5 @@
 // docs/cpp/service.md says how to drain several trackers at once.
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 namespace drain_many {
 namespace {

@@ -1,6 +1,6 @@
 #include "rollcall/metrics.hpp"
 
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <algorithm>
 #include <cmath>

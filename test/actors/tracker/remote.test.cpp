@@ -2,7 +2,7 @@
 // over a link of the cluster.
 #include "actors/messages/call.hpp"
 #include "actors/tracker/reader.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <caf/io/middleman.hpp>
 

@@ -1,5 +1,5 @@
 // The route of requests: the order of replies and diffs, subscription IDs, and restarts.
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <caf/io/middleman.hpp>
 

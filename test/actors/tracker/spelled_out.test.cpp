@@ -1,7 +1,7 @@
 // Calls whose types and members a program spells out, where other tests write `auto` or a lambda.
 #include "rollcall/metrics.hpp"
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <iostream>
 #include <sstream>

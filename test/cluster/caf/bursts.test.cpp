@@ -1,8 +1,8 @@
 // A burst on real sockets, whose write buffers CAF swaps. test/system/virtual/link_limits.test.cpp
 // has the other cases.
 #include "rollcall/rollcall.hpp"
-#include "test/catch.hpp"
-#include "test/system/process/relay.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/relay.hpp"
 
 #include <atomic>
 #include <memory>

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "rollcall/config.hpp"
-#include "tools/faults/certificates.hpp"
+#include "test/support/make_certificates.hpp"
 
 #include <filesystem>
 #include <string>

@@ -4,10 +4,10 @@
 #include "cluster/caf/dialer.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/caf/open_connections.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/caf/node.hpp"
 #include "test/cluster/caf/raw.hpp"
-#include "test/eventually.hpp"
+#include "test/support/eventually.hpp"
 
 #include <algorithm>
 #include <optional>

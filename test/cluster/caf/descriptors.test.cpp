@@ -1,6 +1,6 @@
 // A node without descriptors must blame itself, and not the addresses of its peers.
 #include "cluster/caf/dialer.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <sys/resource.h>
 

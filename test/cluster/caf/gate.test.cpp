@@ -3,11 +3,11 @@
 #include "cluster/caf/gate.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/wire/preamble.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
 #include "test/cluster/caf/raw.hpp"
-#include "test/eventually.hpp"
+#include "test/support/eventually.hpp"
 
 #include <caf/io/middleman.hpp>
 #include <caf/io/network/multiplexer.hpp>

@@ -1,9 +1,9 @@
 // Links between real nodes over loopback: how they come up and end, which peers are refused,
 // and the frames that they carry.
 #include "cluster/wire/hello.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/caf/node.hpp"
-#include "test/eventually.hpp"
+#include "test/support/eventually.hpp"
 
 #include <caf/io/middleman.hpp>
 

@@ -1,4 +1,4 @@
-#include "test/system/hostile/member.hpp"
+#include "test/cluster/caf/member.hpp"
 
 #include "cluster/mesh/address.hpp"
 #include "cluster/wire/basp_check.hpp"

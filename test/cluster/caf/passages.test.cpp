@@ -4,12 +4,12 @@
 #include "base/descriptor.hpp"
 #include "cluster/caf/gate.hpp"
 #include "cluster/wire/preamble.hpp"
-#include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
 #include "test/cluster/caf/raw.hpp"
-#include "test/eventually.hpp"
-#include "test/system/process/relay.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/eventually.hpp"
+#include "test/support/relay.hpp"
 
 #include <poll.h>
 #include <sys/resource.h>

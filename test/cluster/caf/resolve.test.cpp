@@ -1,6 +1,6 @@
 // An endpoint asks another node for the handles of several actors, and answers once.
-#include "test/catch.hpp"
 #include "test/cluster/caf/node.hpp"
+#include "test/support/catch.hpp"
 
 #include <optional>
 

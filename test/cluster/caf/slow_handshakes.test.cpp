@@ -2,11 +2,11 @@
 #include "base/platform.hpp"
 #include "cluster/caf/gate.hpp"
 #include "cluster/caf/middleman.hpp"
-#include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
 #include "test/cluster/caf/raw.hpp"
-#include "test/eventually.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/eventually.hpp"
 
 #include <atomic>
 #include <fcntl.h>

@@ -1,9 +1,9 @@
 // Links over a slow line, what a node says while it is behind, and what a stopped node leaves open.
-#include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
-#include "test/open_descriptors.hpp"
-#include "test/system/process/relay.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/open_descriptors.hpp"
+#include "test/support/relay.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

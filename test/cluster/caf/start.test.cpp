@@ -4,9 +4,9 @@
 #include "cluster/caf/middleman.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "rollcall/config.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/caf/node.hpp"
-#include "test/localhost.hpp"
+#include "test/support/localhost.hpp"
 
 #include <caf/actor_registry.hpp>
 #include <algorithm>

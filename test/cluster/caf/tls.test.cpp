@@ -4,7 +4,7 @@
 #include "cluster/caf/middleman.hpp"
 #include "cluster/gossip/readiness.hpp"
 #include "cluster/wire/preamble.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
 #include "test/cluster/caf/raw.hpp"

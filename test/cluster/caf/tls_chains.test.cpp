@@ -1,8 +1,8 @@
 // Certificates as companies have them: intermediate CAs, lists of several CAs, a change of the CA,
 // and lists of revoked certificates. Two ends shake hands over a socket.
 #include "cluster/caf/tls.hpp"
-#include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
+#include "test/support/catch.hpp"
 
 #include <chrono>
 #include <openssl/ssl.h>

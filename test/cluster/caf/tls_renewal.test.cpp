@@ -1,9 +1,9 @@
 // TLS files that change while they are in use. The tests call `reload_if_changed` in place of the
 // acceptor's timer, except for the last one.
 #include "cluster/caf/tls.hpp"
-#include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
+#include "test/support/catch.hpp"
 
 #include <chrono>
 #include <filesystem>

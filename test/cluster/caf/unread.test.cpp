@@ -1,8 +1,8 @@
 // A peer that sends pings and reads nothing.
 #include "cluster/wire/packet.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/caf/node.hpp"
-#include "test/system/hostile/member.hpp"
+#include "test/cluster/caf/member.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

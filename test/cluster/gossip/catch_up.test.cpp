@@ -1,6 +1,6 @@
 // How long a catch-up holds a logout.
-#include "test/catch.hpp"
 #include "test/cluster/gossip/running_cluster.hpp"
+#include "test/support/catch.hpp"
 
 namespace catch_ups {
 

@@ -1,10 +1,10 @@
 // The work to merge a frame is bounded by the size of the frame. The tests count steps; they
 // measure no time.
 #include "cluster/wire/frame.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
 #include "test/system/regression/pair.hpp"
-#include "test/sample.hpp"
+#include "test/support/sample.hpp"
 #include "sim/random.hpp"
 #include "sim/world.hpp"
 

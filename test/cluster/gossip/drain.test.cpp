@@ -1,6 +1,6 @@
 // Nodes that drain, restart or lose their link: how long their presences stay shown, and when
 // a join elsewhere takes one over.
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "sim/world.hpp"
 
 using namespace rollcall;

@@ -1,9 +1,9 @@
 // A node that starts during a drain gets the drained presences from its peers.
-#include "sim/deploy_runs.hpp"
 #include "sim/world.hpp"
-#include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
-#include "test/sample.hpp"
+#include "test/sim/scenarios/deploy_runs.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

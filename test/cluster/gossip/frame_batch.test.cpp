@@ -1,8 +1,8 @@
 // The reports of several frames, as one report.
 #include "cluster/gossip/frame_batch.hpp"
 
-#include "test/catch.hpp"
 #include "test/crdt/world.hpp"
+#include "test/support/catch.hpp"
 
 TEST_CASE("a batch gives a presence the reason of its actor's exit only if that exit removed it") {
   using namespace rollcall;

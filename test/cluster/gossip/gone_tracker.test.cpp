@@ -1,7 +1,7 @@
 // A linked node says that it does not run the tracker. test/system/virtual/tenants.test.cpp has the
 // cases that real actors can stage.
 #include "cluster/gossip/gossip.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 // A malicious member sends well-formed frames with false contents. They must change no
 // presences but its own.
 #include "cluster/gossip/lives.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
 #include "sim/world.hpp"
 

@@ -4,9 +4,9 @@
 #include "cluster/gossip/freshness.hpp"
 #include "cluster/wire/dispatch.hpp"
 #include "crdt/slice.hpp"
-#include "sim/load_runs.hpp"
-#include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
+#include "test/sim/scenarios/load_runs.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

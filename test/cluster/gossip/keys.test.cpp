@@ -1,8 +1,8 @@
 // The limits of claims and of requests to a key. sim/key_runs checks their rules under faults.
 #include "cluster/gossip/asks.hpp"
-#include "sim/key_runs.hpp"
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/sim/scenarios/key_runs.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 using namespace rollcall;
 using namespace std::chrono_literals;

@@ -1,6 +1,6 @@
 // The propagation lag: wall clocks are passed in, so each value is known exactly.
 #include "cluster/gossip/gossip.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
 #include "test/system/regression/pair.hpp"
 

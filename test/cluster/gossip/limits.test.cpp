@@ -1,6 +1,6 @@
 // Limits of the protocol machine hold, and refused input changes nothing. Also: the answers
 // to operations.
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
 #include "sim/world.hpp"
 
@@ -62,7 +62,7 @@ TEST_CASE("a flush larger than the send window is pulled instead") {
   CHECK(w.run_until(w.now() + 300ms, [&] { return w.agreed(); })); // at once, not at the tick
 }
 
-// Only 3000, since the simulation checks each one against all before it. test/system/process sends
+// Only 3000, since the simulation checks each one against all before it. server/test/process sends
 // ten thousand through real processes.
 TEST_CASE("thousands of joins at once arrive, in frames of bounded size") {
   world w{1, settings::calm(3)};

@@ -1,10 +1,10 @@
 // Transfers over lines of limited bandwidth. The stories cover packet limits and overload.
 #include "cluster/gossip/freshness.hpp"
 #include "sim/bottleneck.hpp"
-#include "sim/line_runs.hpp"
 #include "sim/world.hpp"
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/sim/scenarios/line_runs.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 #include <chrono>
 #include <string>

@@ -1,7 +1,7 @@
 // How the protocol machine reacts to links, to higher lives of its own name, to late pulls, to
 // its own bye and to actors that end.
 #include "cluster/gossip/lives.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
 #include "sim/world.hpp"
 

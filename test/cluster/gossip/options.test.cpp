@@ -1,5 +1,5 @@
 // Options that break a rule are refused, also by the simulation.
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "sim/world.hpp"
 
 using namespace rollcall;

@@ -1,7 +1,7 @@
 // How long dispatches and syncs take. The simulation checks what they show (S18 and S19).
 #include "cluster/gossip/dispatch_order.hpp"
-#include "test/catch.hpp"
 #include "test/cluster/gossip/running_cluster.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,7 +1,7 @@
 // The size of the frames of a state transfer. lines.test.cpp runs whole transfers.
 #include "cluster/gossip/pace.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,7 +1,7 @@
 // The rules of readiness. Invariant S16 checks them in every simulated run as well.
 #include "cluster/gossip/readiness.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <chrono>
 

@@ -2,7 +2,7 @@
 #include "cluster/gossip/gossip.hpp"
 #include "cluster/gossip/lives.hpp"
 #include "cluster/wire/frame.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
 #include "sim/world.hpp"
 

@@ -1,6 +1,6 @@
 // Limits that are reached: replicas and presences that are down or ended are evicted for living
 // ones. A refusal is reported and counted, and made up for once there is room.
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
 #include "sim/world.hpp"
 

@@ -2,7 +2,7 @@
 // the send window.
 #include "cluster/gossip/flow.hpp"
 #include "cluster/gossip/lives.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,6 +1,6 @@
 // When changes leave.
-#include "test/catch.hpp"
 #include "test/cluster/gossip/running_cluster.hpp"
+#include "test/support/catch.hpp"
 #include "test/system/regression/pair.hpp"
 
 using namespace rollcall;

@@ -4,7 +4,7 @@
 #include "cluster/wire/frame.hpp"
 #include "crdt/slice.hpp"
 #include "rollcall/meta.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
 
 #include <string>

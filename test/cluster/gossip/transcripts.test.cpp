@@ -1,5 +1,5 @@
 // Runs the scenarios in transcripts/*.txt; transcript.hpp describes their format.
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/gossip/transcript.hpp"
 
 #include <cstdlib>

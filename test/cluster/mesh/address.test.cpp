@@ -1,7 +1,7 @@
 // Parsing of HOST:PORT, and tests for loopback and wildcard hosts.
 #include "cluster/mesh/address.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <string>
 

@@ -1,7 +1,7 @@
 // The waits between attempts to connect.
 #include "cluster/mesh/backoff.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <set>
 #include <vector>

@@ -1,11 +1,11 @@
 // The random runs of name_storms.hpp and cut_storms.hpp find each bug that can be built into the
 // mesh (test/tree/canaries), with the expected violation. The same runs pass without the bug.
-#include "tools/sim/canary.hpp"
-#include "test/catch.hpp"
-#include "sim/mesh/cut_storms.hpp"
-#include "sim/mesh/name_storms.hpp"
-#include "sim/mesh/narrow_paths.hpp"
-#include "sim/mesh/wide_area.hpp"
+#include "test/sim/program/canary.hpp"
+#include "test/support/catch.hpp"
+#include "test/sim/mesh/cut_storms.hpp"
+#include "test/sim/mesh/name_storms.hpp"
+#include "test/sim/mesh/narrow_paths.hpp"
+#include "test/sim/mesh/wide_area.hpp"
 
 #include <cstdio>
 #include <string>

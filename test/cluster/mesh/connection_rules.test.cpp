@@ -1,7 +1,7 @@
 #include "cluster/mesh/connection_rules.hpp"
 
 #include "cluster/mesh/relay_tickets.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::cluster::mesh::rules_test {
 namespace {

@@ -1,10 +1,10 @@
 // Random runs with partial partitions (cut_storms.hpp). canaries.cpp shows that they can fail.
-#include "sim/mesh/cut_storms.hpp"
+#include "test/sim/mesh/cut_storms.hpp"
 
 #include "rollcall/options.hpp"
-#include "sim/mesh/world.hpp"
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 using namespace rollcall::cluster::mesh;
 using namespace rollcall::cluster::mesh::test;

@@ -1,7 +1,7 @@
 // Which dials wait while handshakes are slow.
 #include "cluster/mesh/dial_throttle.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::cluster::mesh {
 namespace {

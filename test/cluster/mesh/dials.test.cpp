@@ -1,8 +1,8 @@
 // The order in which a node dials when it knows more addresses than it can dial at once, and
 // when it forgets peers.
-#include "test/catch.hpp"
-#include "test/sample.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
+#include "test/sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,7 +1,7 @@
 // The limit for dispatches that a peer has not delivered yet.
 #include "cluster/mesh/traffic.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <limits>
 

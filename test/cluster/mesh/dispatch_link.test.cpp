@@ -2,7 +2,7 @@
 #include "cluster/mesh/dispatch_link.hpp"
 
 #include "cluster/wire/key_message.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::cluster {
 namespace {

@@ -1,12 +1,12 @@
 // The fingerprints cover the actions, packets, timers and reports of the mesh in its random runs.
 // After an intended change, copy the new values from the output, and check them with g++ and clang.
 #include "base/hash.hpp"
-#include "sim/mesh/cut_storms.hpp"
-#include "sim/mesh/installations.hpp"
-#include "sim/mesh/name_storms.hpp"
-#include "sim/mesh/narrow_paths.hpp"
-#include "sim/mesh/world.hpp"
-#include "test/catch.hpp"
+#include "test/sim/mesh/cut_storms.hpp"
+#include "test/sim/mesh/installations.hpp"
+#include "test/sim/mesh/name_storms.hpp"
+#include "test/sim/mesh/narrow_paths.hpp"
+#include "test/sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::cluster::mesh::test {
 namespace {

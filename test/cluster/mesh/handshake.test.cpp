@@ -1,7 +1,7 @@
 // How a membership machine answers hellos: which nodes it refuses and why, and what it does if
 // an unexpected node answers at an address.
 #include "cluster/mesh/membership.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 

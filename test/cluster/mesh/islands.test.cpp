@@ -1,9 +1,9 @@
 // Two living nodes have the same name, since two parts of a cluster met or a suspended node was
 // replaced: one of them keeps the name, in every order of events.
-#include "test/catch.hpp"
-#include "test/sample.hpp"
-#include "sim/mesh/name_storms.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
+#include "test/sim/mesh/name_storms.hpp"
+#include "test/sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

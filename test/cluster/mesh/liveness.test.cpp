@@ -2,7 +2,7 @@
 #include "cluster/mesh/liveness.hpp"
 
 #include "cluster/wire/arrival_meter.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,6 +1,6 @@
 // Peer exchange: nodes compare digests of the members that they know, and list those that differ.
 #include "cluster/mesh/membership.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <memory>

@@ -1,6 +1,6 @@
 // How a cluster forms from seeds, and how links are restored, on a simulated network.
-#include "test/catch.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/sim/mesh/world.hpp"
 
 #include <algorithm>
 

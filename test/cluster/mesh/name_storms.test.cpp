@@ -1,9 +1,9 @@
 // Random runs with faults of names and addresses (name_storms.hpp). canaries.cpp shows that they
 // can fail.
-#include "sim/mesh/name_storms.hpp"
+#include "test/sim/mesh/name_storms.hpp"
 
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 using namespace rollcall::cluster::mesh::test;
 

@@ -1,5 +1,5 @@
 #include "cluster/mesh/membership.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::cluster::mesh::own_faults_test {
 namespace {

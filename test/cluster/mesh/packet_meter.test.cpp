@@ -1,7 +1,7 @@
 // The rate limit for hellos, pings and other control packets of a process.
 #include "cluster/mesh/traffic.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,7 +1,7 @@
 // Links through a third node: each of its three roles, one machine at a time.
 #include "cluster/mesh/membership.hpp"
 #include "cluster/wire/preamble.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <map>

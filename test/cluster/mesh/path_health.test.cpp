@@ -1,10 +1,10 @@
 // Paths on which links connect, but do not last.
 #include "cluster/mesh/path_health.hpp"
 
-#include "sim/mesh/narrow_paths.hpp"
-#include "sim/mesh/world.hpp"
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/sim/mesh/narrow_paths.hpp"
+#include "test/sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

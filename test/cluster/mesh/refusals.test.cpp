@@ -1,6 +1,6 @@
 // Which nodes the mesh refuses, and with which messages.
-#include "test/catch.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

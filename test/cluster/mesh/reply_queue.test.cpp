@@ -2,8 +2,8 @@
 #include "cluster/mesh/reply_queue.hpp"
 
 #include "cluster/wire/key_message.hpp"
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 #include <map>
 #include <random>

@@ -1,7 +1,7 @@
 // The open requests for handles.
 #include "cluster/mesh/resolve_table.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::cluster {
 

@@ -1,9 +1,9 @@
 // Nodes that end and start again while nothing is cut: their first links are direct ones, so none
 // has to be replaced.
-#include "sim/mesh/installations.hpp"
-#include "sim/mesh/world.hpp"
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/sim/mesh/installations.hpp"
+#include "test/sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster::mesh;

@@ -1,7 +1,7 @@
 // Seeds that are host names: a name may resolve to many addresses, and to others later.
-#include "test/catch.hpp"
-#include "test/sample.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
+#include "test/sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

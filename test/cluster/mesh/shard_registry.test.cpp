@@ -1,7 +1,7 @@
 // The shards of an endpoint.
 #include "cluster/mesh/shard_registry.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::cluster {
 namespace {

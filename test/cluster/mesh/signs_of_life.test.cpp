@@ -1,7 +1,7 @@
 // Signs of life: how often a node sends them, and how long a silent link is kept.
 #include "cluster/wire/packet.hpp"
-#include "test/catch.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/sim/mesh/world.hpp"
 
 #include <string>
 #include <variant>

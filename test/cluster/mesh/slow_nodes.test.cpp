@@ -1,9 +1,9 @@
 // Nodes whose handshakes are slow, and dead addresses that must not be taken for such nodes.
-#include "sim/mesh/slow_nodes.hpp"
+#include "test/sim/mesh/slow_nodes.hpp"
 
-#include "sim/mesh/world.hpp"
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 #include <numeric>
 

@@ -1,7 +1,7 @@
 // The mesh under many random faults, with duplicate names, and with random bytes as packets.
-#include "test/catch.hpp"
-#include "test/sample.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
+#include "test/sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

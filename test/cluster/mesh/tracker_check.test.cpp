@@ -1,6 +1,6 @@
 // A node learns for certain which of its trackers a peer does not run.
-#include "sim/mesh/world.hpp"
-#include "test/catch.hpp"
+#include "test/sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,7 +1,7 @@
 // When the endpoint returns free memory to the system.
 #include "cluster/mesh/traffic.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using rollcall::cluster::traffic_watch;
 using namespace std::chrono_literals;

@@ -1,6 +1,6 @@
 #include "cluster/mesh/unlinked_connections.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::cluster::mesh::unlinked_test {
 namespace {

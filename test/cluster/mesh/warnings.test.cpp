@@ -1,6 +1,6 @@
 // Configurations that work but are probably mistakes: one warning on each node concerned.
-#include "test/catch.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/support/catch.hpp"
+#include "test/sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,8 +1,8 @@
 // Addresses that change, and distant sites.
-#include "sim/mesh/wide_area.hpp"
+#include "test/sim/mesh/wide_area.hpp"
 
-#include "test/catch.hpp"
-#include "test/sample.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/sample.hpp"
 
 using namespace rollcall::cluster::mesh::test;
 

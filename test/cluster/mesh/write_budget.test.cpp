@@ -1,6 +1,6 @@
 #include "cluster/mesh/write_budget.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using rollcall::cluster::write_budget;
 

@@ -1,7 +1,7 @@
 // The checker of CAF's protocol (BASP): which messages of a peer it passes on to CAF.
 #include "cluster/wire/basp_check.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/wire/basp.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 #include "cluster/wire/dispatch.hpp"
 
 #include "cluster/wire/key_message.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <array>
 

@@ -1,7 +1,7 @@
 // The encoding of sets of dots.
 #include "cluster/wire/dots.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <rapidcheck.h>
 

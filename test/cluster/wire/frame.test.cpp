@@ -2,7 +2,7 @@
 #include "cluster/wire/frame.hpp"
 
 #include "cluster/wire/bytes.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/wire/samples.hpp"
 
 using namespace rollcall;

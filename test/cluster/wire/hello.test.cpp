@@ -3,7 +3,7 @@
 
 #include "cluster/wire/bytes.hpp"
 #include "cluster/wire/packet.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

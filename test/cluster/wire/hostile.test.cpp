@@ -4,7 +4,7 @@
 #include "cluster/wire/dots.hpp"
 #include "cluster/wire/frame.hpp"
 #include "cluster/wire/packing.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/system/fuzz/footprint.hpp"
 
 using namespace rollcall;

@@ -1,6 +1,6 @@
 // number_tail, which finds the number at the end of a text, compared with a simple loop.
 #include "cluster/wire/packing.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <random>

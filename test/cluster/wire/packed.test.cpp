@@ -4,7 +4,7 @@
 #include "cluster/wire/bytes.hpp"
 #include "cluster/wire/frame.hpp"
 #include "cluster/wire/packing.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/wire/samples.hpp"
 
 #include <random>

@@ -2,7 +2,7 @@
 #include "cluster/wire/packet.hpp"
 
 #include "cluster/wire/preamble.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <rapidcheck.h>
 

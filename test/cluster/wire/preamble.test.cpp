@@ -2,7 +2,7 @@
 #include "cluster/wire/preamble.hpp"
 
 #include "cluster/wire/bytes.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -3,7 +3,7 @@
 #include "cluster/wire/frame.hpp"
 #include "cluster/wire/hello.hpp"
 #include "cluster/wire/packet.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/wire/samples.hpp"
 
 #include <rapidcheck.h>

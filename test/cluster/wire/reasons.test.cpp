@@ -1,7 +1,7 @@
 // The reasons for which presences leave: the owner records them, and sends them in its deltas.
 #include "cluster/wire/frame.hpp"
 #include "crdt/store.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <map>

@@ -9,7 +9,7 @@
 // and append the new lines to the file of the version that wrote them (a later
 // version begins a file of its own). Existing lines never change.
 #include "cluster/wire/stamp.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/wire/samples.hpp"
 #include "test/cluster/wire/text.hpp"
 

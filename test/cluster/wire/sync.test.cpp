@@ -2,7 +2,7 @@
 #include "cluster/wire/frame.hpp"
 #include "cluster/wire/packet.hpp"
 #include "cluster/wire/stamp.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,4 +1,4 @@
-#include "tools/replay/cluster.hpp"
+#include "test/compat/replay/cluster.hpp"
 
 #include <utility>
 

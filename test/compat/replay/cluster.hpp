@@ -1,8 +1,8 @@
 // The replicas of one run and the messages between them.
 #pragma once
 
-#include "tools/replay/message.hpp"
-#include "tools/replay/node.hpp"
+#include "test/compat/replay/message.hpp"
+#include "test/compat/replay/node.hpp"
 
 #include <cstdint>
 #include <map>

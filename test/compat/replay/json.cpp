@@ -1,4 +1,4 @@
-#include "tools/replay/json.hpp"
+#include "test/compat/replay/json.hpp"
 
 #include "json/to_meta.hpp"
 

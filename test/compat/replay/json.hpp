@@ -2,7 +2,7 @@
 // text, and throw nothing.
 #pragma once
 
-#include "tools/replay/value.hpp"
+#include "test/compat/replay/value.hpp"
 
 #include <boost/json/fwd.hpp>
 

@@ -1,4 +1,4 @@
-#include "tools/replay/ledger.hpp"
+#include "test/compat/replay/ledger.hpp"
 
 #include <tuple>
 

@@ -7,7 +7,7 @@
 //             owner's clock c.
 #pragma once
 
-#include "tools/replay/value.hpp"
+#include "test/compat/replay/value.hpp"
 
 #include <map>
 #include <string>

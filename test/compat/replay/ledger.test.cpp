@@ -1,7 +1,7 @@
 // The ledger of an owner, which finds mistakes in copies of the owner's slice.
-#include "tools/replay/ledger.hpp"
+#include "test/compat/replay/ledger.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::replay;

@@ -1,7 +1,7 @@
 // rollcall_replay: replays conformance recordings and prints whether they match.
-#include "program/settings/command_line.hpp"
-#include "tools/replay/report.hpp"
-#include "program/settings/version.hpp"
+#include "cli/settings/command_line.hpp"
+#include "test/compat/replay/report.hpp"
+#include "cli/settings/version.hpp"
 
 #include <boost/program_options.hpp>
 

@@ -1,4 +1,4 @@
-#include "tools/replay/message.hpp"
+#include "test/compat/replay/message.hpp"
 
 #include "cluster/wire/frame.hpp"
 #include "crdt/slice.hpp"

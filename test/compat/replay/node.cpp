@@ -1,4 +1,4 @@
-#include "tools/replay/node.hpp"
+#include "test/compat/replay/node.hpp"
 
 #include <algorithm>
 

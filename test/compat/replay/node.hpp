@@ -5,9 +5,9 @@
 #pragma once
 
 #include "crdt/store.hpp"
-#include "tools/replay/ledger.hpp"
-#include "tools/replay/message.hpp"
-#include "tools/replay/value.hpp"
+#include "test/compat/replay/ledger.hpp"
+#include "test/compat/replay/message.hpp"
+#include "test/compat/replay/value.hpp"
 
 #include <set>
 #include <string>

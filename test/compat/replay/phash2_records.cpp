@@ -1,7 +1,7 @@
 // A record of phash2.tsv: the topic in hex, erlang:phash2/1 of it, and
 // erlang:phash2/2 for each of the ranges below.
 #include "base/hash.hpp"
-#include "tools/replay/records.hpp"
+#include "test/compat/replay/records.hpp"
 
 #include <array>
 #include <charconv>

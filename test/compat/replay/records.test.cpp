@@ -1,7 +1,7 @@
 // The checks of recorded hashes.
-#include "tools/replay/records.hpp"
+#include "test/compat/replay/records.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <string>
 

@@ -1,6 +1,6 @@
-#include "tools/replay/replayer.hpp"
+#include "test/compat/replay/replayer.hpp"
 
-#include "tools/replay/rules.hpp"
+#include "test/compat/replay/rules.hpp"
 
 #include <algorithm>
 #include <map>

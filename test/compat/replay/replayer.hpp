@@ -2,7 +2,7 @@
 // test/compat/conformance/README.md.
 #pragma once
 
-#include "tools/replay/trace.hpp"
+#include "test/compat/replay/trace.hpp"
 
 #include <cstddef>
 #include <string>

@@ -1,9 +1,9 @@
 // The replayer must find each difference between a recording and our code; one that passes
 // everything would pass the real recordings, too. These tests replay small recordings that are
 // correct, or wrong in one place.
-#include "tools/replay/replayer.hpp"
+#include "test/compat/replay/replayer.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <initializer_list>
 #include <string>

@@ -1,7 +1,7 @@
-#include "tools/replay/report.hpp"
+#include "test/compat/replay/report.hpp"
 
-#include "tools/replay/json.hpp"
-#include "tools/replay/records.hpp"
+#include "test/compat/replay/json.hpp"
+#include "test/compat/replay/records.hpp"
 
 #include <filesystem>
 #include <fstream>

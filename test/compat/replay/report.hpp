@@ -1,7 +1,7 @@
 // Reads files, and makes the lines that rollcall_replay prints.
 #pragma once
 
-#include "tools/replay/replayer.hpp"
+#include "test/compat/replay/replayer.hpp"
 
 #include <cstddef>
 #include <iosfwd>

@@ -1,4 +1,4 @@
-#include "tools/replay/rules.hpp"
+#include "test/compat/replay/rules.hpp"
 
 namespace rollcall::replay {
 

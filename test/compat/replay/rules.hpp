@@ -3,8 +3,8 @@
 // error text, or nothing.
 #pragma once
 
-#include "tools/replay/cluster.hpp"
-#include "tools/replay/trace.hpp"
+#include "test/compat/replay/cluster.hpp"
+#include "test/compat/replay/trace.hpp"
 
 #include <string>
 

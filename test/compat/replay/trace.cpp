@@ -1,6 +1,6 @@
-#include "tools/replay/trace.hpp"
+#include "test/compat/replay/trace.hpp"
 
-#include "tools/replay/json.hpp"
+#include "test/compat/replay/json.hpp"
 
 #include <boost/json.hpp>
 

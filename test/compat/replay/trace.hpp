@@ -1,7 +1,7 @@
 // Reads a recorded run: each line is a JSON object, and an operation. The replayer executes it.
 #pragma once
 
-#include "tools/replay/value.hpp"
+#include "test/compat/replay/value.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "tools/replay/value.hpp"
+#include "test/compat/replay/value.hpp"
 
 #include <charconv>
 

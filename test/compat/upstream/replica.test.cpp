@@ -1,7 +1,7 @@
 // The scenarios of upstream's tests of Replica: a shard marks another replica as up, down or
 // permdown, depending on the frames that it receives.
 #include "cluster/gossip/gossip.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
 #include "test/system/regression/pair.hpp"
 

@@ -1,7 +1,7 @@
 // Upstream's scenarios of pulls and restarts, on three simulated nodes.
 // ../upstream_actors runs all scenarios of shard replication with real actors.
 #include "crdt/store.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "sim/world.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "crdt/store.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/crdt/world.hpp"
 
 #include <algorithm>

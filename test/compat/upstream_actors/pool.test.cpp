@@ -2,7 +2,7 @@
 // its shard, replica and tracker that need actors.
 #include "actors/messages/call.hpp"
 #include "actors/messages/clock.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 

@@ -1,5 +1,5 @@
 // The tests of Phoenix.Presence ("upstream"), for `roster`.
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 #include <condition_variable>

@@ -2,7 +2,7 @@
 #include "crdt/table/arena.hpp"
 
 #include "crdt/table/core.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <cstring>

@@ -1,7 +1,7 @@
 // One writer and several readers on other threads: every list that a reader gets is valid. Also
 // meant for ThreadSanitizer and AddressSanitizer.
 #include "crdt/table/presence_table.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <atomic>
 #include <deque>

@@ -2,7 +2,7 @@
 #include "crdt/table/handle_index.hpp"
 
 #include "crdt/table/core.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <map>
 #include <random>

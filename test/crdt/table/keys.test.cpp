@@ -1,6 +1,6 @@
 // Tests of `count_keys` (keys in a topic) and `count_of_key` (presences under a key).
 #include "crdt/table/presence_table.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <map>
 #include <random>

@@ -1,6 +1,6 @@
 // Tests of the memory of a presence table: what it keeps for readers, and what it frees.
 #include "crdt/table/presence_table.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/crdt/glibc_heap.hpp"
 
 #include <malloc.h>

@@ -1,7 +1,7 @@
 // Compares the presence table with a simple model, while lists of random versions are held.
 #include "test/crdt/table/model.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <rapidcheck.h>
 

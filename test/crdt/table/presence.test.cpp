@@ -1,7 +1,7 @@
 // Tests of the presence table by examples.
 #include "crdt/table/presence_table.hpp"
 #include "rollcall/meta.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 

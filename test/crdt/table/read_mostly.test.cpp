@@ -1,6 +1,6 @@
 // A value that is replaced while other threads read it.
 #include "crdt/table/reader_gate.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <atomic>
 #include <string>

@@ -1,7 +1,7 @@
 // The layout of a presence in memory.
 #include "crdt/table/record.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <string>
 

@@ -1,7 +1,7 @@
 // Compares the persistent trees with ordered maps.
 #include "crdt/table/tree.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <map>
 #include <random>

@@ -1,8 +1,8 @@
 // The faults and checks of the random runs that cut_storms.hpp describes.
-#include "sim/mesh/cut_storms.hpp"
+#include "test/sim/mesh/cut_storms.hpp"
 
 #include "rollcall/options.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/sim/mesh/world.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,7 +1,7 @@
-#include "sim/mesh/installations.hpp"
+#include "test/sim/mesh/installations.hpp"
 
 #include "cluster/gossip/readiness.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/sim/mesh/world.hpp"
 
 #include <array>
 #include <deque>

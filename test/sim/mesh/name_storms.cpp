@@ -1,7 +1,7 @@
 // The faults and checks of the random runs that name_storms.hpp describes.
-#include "sim/mesh/name_storms.hpp"
+#include "test/sim/mesh/name_storms.hpp"
 
-#include "sim/mesh/world.hpp"
+#include "test/sim/mesh/world.hpp"
 
 namespace rollcall::cluster::mesh::test {
 

@@ -1,6 +1,6 @@
-#include "sim/mesh/narrow_paths.hpp"
+#include "test/sim/mesh/narrow_paths.hpp"
 
-#include "sim/mesh/world.hpp"
+#include "test/sim/mesh/world.hpp"
 
 #include <algorithm>
 #include <chrono>

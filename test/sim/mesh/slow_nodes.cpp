@@ -1,7 +1,7 @@
-#include "sim/mesh/slow_nodes.hpp"
+#include "test/sim/mesh/slow_nodes.hpp"
 
-#include "sim/mesh/wide_area.hpp"
-#include "sim/mesh/world.hpp"
+#include "test/sim/mesh/wide_area.hpp"
+#include "test/sim/mesh/world.hpp"
 
 #include <numeric>
 

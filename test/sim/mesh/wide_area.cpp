@@ -1,6 +1,6 @@
-#include "sim/mesh/wide_area.hpp"
+#include "test/sim/mesh/wide_area.hpp"
 
-#include "sim/mesh/world.hpp"
+#include "test/sim/mesh/world.hpp"
 
 #include <chrono>
 #include <vector>

@@ -1,5 +1,5 @@
 // Implements world.hpp. This file has no tests.
-#include "sim/mesh/world.hpp"
+#include "test/sim/mesh/world.hpp"
 
 #include <algorithm>
 

@@ -7,8 +7,8 @@
 #include "cluster/mesh/membership.hpp"
 #include "cluster/mesh/relay_tickets.hpp"
 #include "cluster/wire/preamble.hpp"
-#include "sim/mesh/distance.hpp"
-#include "sim/mesh/processor.hpp"
+#include "test/sim/mesh/distance.hpp"
+#include "test/sim/mesh/processor.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,8 +1,8 @@
-#include "tools/sim/arguments.hpp"
+#include "test/sim/program/arguments.hpp"
 
-#include "program/settings/command_line.hpp"
-#include "tools/sim/modes.hpp"
-#include "tools/sim/scale.hpp"
+#include "cli/settings/command_line.hpp"
+#include "test/sim/program/modes.hpp"
+#include "test/sim/program/scale.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "sim/run.hpp"
-#include "sim/seed_search.hpp"
-#include "sim/stories.hpp"
-#include "tools/sim/canary_table.hpp"
+#include "test/support/seed_search.hpp"
+#include "test/sim/scenarios/stories.hpp"
+#include "test/sim/program/canary_table.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,6 @@
-#include "tools/sim/canaries.hpp"
+#include "test/sim/program/canaries.hpp"
 
-#include "tools/sim/modes.hpp"
+#include "test/sim/program/modes.hpp"
 
 #include <functional>
 #include <string>

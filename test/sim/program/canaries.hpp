@@ -1,7 +1,7 @@
 // rollcall_sim --canaries: checks that each bug that can be built in is caught.
 #pragma once
 
-#include "tools/sim/arguments.hpp"
+#include "test/sim/program/arguments.hpp"
 
 namespace rollcall::sim {
 

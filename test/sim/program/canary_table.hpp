@@ -1,7 +1,7 @@
 // The bugs that can be built in, by name.
 #pragma once
 
-#include "tools/sim/canary.hpp"
+#include "test/sim/program/canary.hpp"
 
 #include <string_view>
 

@@ -1,11 +1,11 @@
 // rollcall_sim: see --help.
-#include "program/settings/version.hpp"
+#include "cli/settings/version.hpp"
 #include "sim/gateway/run.hpp"
 #include "sim/shrink.hpp"
-#include "tools/sim/arguments.hpp"
-#include "tools/sim/canaries.hpp"
-#include "tools/sim/modes.hpp"
-#include "tools/sim/scale.hpp"
+#include "test/sim/program/arguments.hpp"
+#include "test/sim/program/canaries.hpp"
+#include "test/sim/program/modes.hpp"
+#include "test/sim/program/scale.hpp"
 
 #include <algorithm>
 #include <chrono>

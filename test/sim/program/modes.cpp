@@ -1,10 +1,10 @@
-#include "tools/sim/modes.hpp"
+#include "test/sim/program/modes.hpp"
 
-#include "sim/key_runs.hpp"
-#include "sim/line_runs.hpp"
-#include "sim/load_runs.hpp"
-#include "sim/mesh/cut_storms.hpp"
-#include "sim/mesh/installations.hpp"
+#include "test/sim/mesh/cut_storms.hpp"
+#include "test/sim/mesh/installations.hpp"
+#include "test/sim/scenarios/key_runs.hpp"
+#include "test/sim/scenarios/line_runs.hpp"
+#include "test/sim/scenarios/load_runs.hpp"
 
 namespace rollcall::sim {
 

@@ -1,8 +1,8 @@
 // The modes of rollcall_sim that have runs of their own. Each function returns the exit code.
 #pragma once
 
-#include "sim/seed_search.hpp"
-#include "tools/sim/canaries.hpp"
+#include "test/sim/program/canaries.hpp"
+#include "test/support/seed_search.hpp"
 
 #include <iostream>
 
@@ -22,9 +22,9 @@ void for_each_seed(const arguments& a, Run run, Report report) {
 }
 
 int print_totals(std::uint64_t runs, std::uint64_t failed);
-int run_cuts(const arguments&);  ///< sim/mesh/cut_storms.hpp, or installations.hpp for --starts
-int run_keys(const arguments&);  ///< sim/key_runs.hpp
-int run_lines(const arguments&); ///< sim/line_runs.hpp
-int run_loads(const arguments&); ///< sim/load_runs.hpp
+int run_cuts(const arguments&); ///< test/sim/mesh/cut_storms.hpp, or installations.hpp for --starts
+int run_keys(const arguments&); ///< test/sim/scenarios/key_runs.hpp
+int run_lines(const arguments&); ///< test/sim/scenarios/line_runs.hpp
+int run_loads(const arguments&); ///< test/sim/scenarios/load_runs.hpp
 
 } // namespace rollcall::sim

@@ -1,4 +1,4 @@
-#include "tools/sim/scale.hpp"
+#include "test/sim/program/scale.hpp"
 
 #include "cluster/gossip/gossip.hpp"
 #include "rollcall/meta.hpp"

@@ -1,4 +1,4 @@
-#include "sim/catch_up_runs.hpp"
+#include "test/sim/scenarios/catch_up_runs.hpp"
 
 #include "sim/world.hpp"
 

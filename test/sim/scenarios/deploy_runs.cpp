@@ -1,4 +1,4 @@
-#include "sim/deploy_runs.hpp"
+#include "test/sim/scenarios/deploy_runs.hpp"
 
 #include "sim/world.hpp"
 

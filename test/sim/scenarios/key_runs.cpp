@@ -1,12 +1,12 @@
-#include "sim/key_runs.hpp"
+#include "test/sim/scenarios/key_runs.hpp"
 
 #include "cluster/gossip/asks.hpp"
 #include "cluster/gossip/shard_driver.hpp"
 #include "cluster/wire/key_message.hpp"
 #include "sim/random.hpp"
 #include "sim/shard_diffs.hpp"
-#include "sim/users.hpp"
 #include "sim/violation.hpp"
+#include "test/sim/scenarios/users.hpp"
 
 #include <algorithm>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "sim/line_runs.hpp"
+#include "test/sim/scenarios/line_runs.hpp"
 
 #include "sim/bottleneck.hpp"
 #include "sim/world.hpp"

@@ -1,12 +1,12 @@
-#include "sim/load_runs.hpp"
+#include "test/sim/scenarios/load_runs.hpp"
 
 #include "cluster/gossip/shard_driver.hpp"
 #include "cluster/wire/dispatch.hpp"
 #include "crdt/slice.hpp"
 #include "sim/random.hpp"
 #include "sim/shard_diffs.hpp"
-#include "sim/users.hpp"
 #include "sim/violation.hpp"
+#include "test/sim/scenarios/users.hpp"
 
 #include <algorithm>
 #include <deque>

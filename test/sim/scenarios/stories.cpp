@@ -1,12 +1,12 @@
-#include "sim/stories.hpp"
+#include "test/sim/scenarios/stories.hpp"
 
 #include "cluster/gossip/lives.hpp"
 #include "cluster/gossip/readiness.hpp"
-#include "sim/catch_up_runs.hpp"
-#include "sim/deploy_runs.hpp"
-#include "sim/key_runs.hpp"
-#include "sim/line_runs.hpp"
-#include "sim/load_runs.hpp"
+#include "test/sim/scenarios/catch_up_runs.hpp"
+#include "test/sim/scenarios/deploy_runs.hpp"
+#include "test/sim/scenarios/key_runs.hpp"
+#include "test/sim/scenarios/line_runs.hpp"
+#include "test/sim/scenarios/load_runs.hpp"
 #include "sim/world.hpp"
 
 #include <chrono>

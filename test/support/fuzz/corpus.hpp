@@ -2,7 +2,7 @@
 // one input in hexadecimal. `script/fuzz --keep` writes these files.
 #pragma once
 
-#include "test/system/fuzz/target.hpp"
+#include "test/support/fuzz/target.hpp"
 
 #include <charconv>
 #include <fstream>

@@ -1,6 +1,6 @@
 // The entry points for libFuzzer. If FUZZ_SEEDS=<folder> is in the environment, the program writes
 // the seeds and the saved inputs there and exits.
-#include "test/system/fuzz/corpus.hpp"
+#include "test/support/fuzz/corpus.hpp"
 
 #include <filesystem>
 #include <fstream>

@@ -3,7 +3,7 @@
 // are the same in every run.
 //
 //     fuzz_replay wire [build/fuzz/broken] [--mutations 2000]
-#include "test/system/fuzz/corpus.hpp"
+#include "test/support/fuzz/corpus.hpp"
 
 #include <algorithm>
 #include <cstring>

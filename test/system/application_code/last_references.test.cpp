@@ -5,7 +5,7 @@
 //     test_application_code "[long]"    # runs many more seeds; --rng-seed N chooses the first one
 #include "cluster/runtime/caf_system.hpp"
 #include "rollcall/flow.hpp"
-#include "test/sample.hpp"
+#include "test/support/sample.hpp"
 #include "test/system/application_code/scene.hpp"
 
 #include <array>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rollcall/service.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <caf/actor_registry.hpp>
 

@@ -4,7 +4,7 @@
 //     test_exhaustive_canaries
 //
 // Exit code 1 if a bug is not found.
-#include "tools/sim/canary.hpp"
+#include "test/sim/program/canary.hpp"
 #include "test/system/exhaustive/shapes.hpp"
 
 #include <algorithm>

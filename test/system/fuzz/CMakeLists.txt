@@ -45,7 +45,7 @@ endforeach()
 if(TARGET rollcall_tool)
   add_library(rollcall_fuzz_tool ALIAS rollcall_tool)
 elseif(TARGET Boost::program_options)
-  set(tool ${PROJECT_SOURCE_DIR}/apps/program)
+  set(tool ${PROJECT_SOURCE_DIR}/server/cli)
   add_library(rollcall_fuzz_tool STATIC ${tool}/commands/arguments.cpp
               ${tool}/settings/environment.cpp ${tool}/commands/json_lines.cpp ${tool}/output/line_output.cpp ${tool}/output/log.cpp
               ${tool}/settings/option_reader.cpp ${tool}/settings/options.cpp ${tool}/settings/settings_file.cpp
@@ -65,7 +65,7 @@ if(TARGET rollcall_gateway_protocol)
   add_library(rollcall_fuzz_gateway ALIAS rollcall_gateway_protocol)
   add_library(rollcall_fuzz_keys ALIAS rollcall_gateway_protocol)
 elseif(TARGET Boost::json)
-  set(gateway ${PROJECT_SOURCE_DIR}/apps/gateway)
+  set(gateway ${PROJECT_SOURCE_DIR}/server/gateway)
   file(GLOB channels CONFIGURE_DEPENDS ${gateway}/channels/*.cpp)
   add_library(rollcall_fuzz_gateway STATIC ${channels}
               ${gateway}/transport/message_reader.cpp ${gateway}/auth/origin.cpp

@@ -8,7 +8,7 @@
 #include "rollcall/config.hpp"
 
 #include "test/system/fuzz/live_machine.hpp"
-#include "test/system/fuzz/target.hpp"
+#include "test/support/fuzz/target.hpp"
 
 #include <algorithm>
 #include <filesystem>

@@ -4,7 +4,7 @@
 #include "base/encoding.hpp"
 #include "cluster/gossip/gossip.hpp"
 #include "rollcall/options.hpp"
-#include "test/system/fuzz/target.hpp"
+#include "test/support/fuzz/target.hpp"
 
 namespace rollcall::fuzz {
 

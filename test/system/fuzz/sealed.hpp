@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cluster/wire/bytes.hpp"
-#include "test/system/fuzz/target.hpp"
+#include "test/support/fuzz/target.hpp"
 
 #include <string>
 #include <string_view>

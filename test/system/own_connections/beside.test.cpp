@@ -1,9 +1,9 @@
 // An application with connections of its own (CAF's publish and remote_actor) between the same
 // processes as the links of rollcall. Each works as if it were alone, whichever was first.
-#include "program/process/child_process.hpp"
-#include "test/catch.hpp"
-#include "test/certificates.hpp"
-#include "test/system/process/relay.hpp"
+#include "cli/process/child_process.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/certificates.hpp"
+#include "test/support/relay.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -3,7 +3,7 @@
 
 #include "cluster/gossip/gossip.hpp"
 #include "cluster/wire/frame.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <deque>
 #include <functional>

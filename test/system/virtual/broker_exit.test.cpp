@@ -2,7 +2,7 @@
 #include "actors/messages/access.hpp"
 #include "actors/state/node_state.hpp"
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 namespace virtual_broker_exit {
 namespace {

@@ -2,7 +2,7 @@
 #include "rollcall/caf_metrics.hpp"
 #include "rollcall/flow.hpp"
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <csignal>
 #include <sys/wait.h>

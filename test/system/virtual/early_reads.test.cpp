@@ -1,6 +1,6 @@
 // The reads of `tracker` on a node that has just started.
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 #include "test/system/virtual/notice_log.hpp"
 
 namespace early_reads {

@@ -1,6 +1,6 @@
 // The warning of a node that its peers ignore.
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 TEST_CASE("a node warns of each tracker that its peers keep out") {
   using namespace rollcall;

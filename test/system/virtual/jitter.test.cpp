@@ -1,7 +1,7 @@
 // `cluster::jitter` must expose wrong assumptions that hold on an idle machine.
 #include "rollcall/service.hpp"
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 namespace virtual_jitter {
 namespace {

@@ -2,8 +2,8 @@
 #include "rollcall/live_topic.hpp"
 
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
-#include "test/sample.hpp"
+#include "test/support/fixture.hpp"
+#include "test/support/sample.hpp"
 
 #include <random>
 

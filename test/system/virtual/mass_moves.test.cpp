@@ -3,7 +3,7 @@
 #include "cluster/runtime/caf_actors.hpp"
 #include "sim/random.hpp"
 #include "test/actors/virtual_nodes.hpp"
-#include "test/sample.hpp"
+#include "test/support/sample.hpp"
 
 #include <deque>
 #include <tuple>

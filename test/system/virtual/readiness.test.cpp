@@ -1,6 +1,6 @@
 // Calls to a node that has just started. runs/first_calls.cpp draws random sequences of them.
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 #include "test/system/virtual/notice_log.hpp"
 
 #include <optional>

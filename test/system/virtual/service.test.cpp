@@ -2,7 +2,7 @@
 #include "rollcall/service.hpp"
 
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 namespace virtual_service {
 namespace {

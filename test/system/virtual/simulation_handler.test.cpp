@@ -1,7 +1,7 @@
 // A user's handler in the simulation without actors.
 #include "rollcall/simulation_handler.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 TEST_CASE("a simulated node that restarts has a new handler, which gets all presences again") {
   using namespace std::chrono_literals;

@@ -1,6 +1,6 @@
 // What "ready" and "stopped" promise, with real nodes on virtual time.
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <caf/actor_registry.hpp>
 

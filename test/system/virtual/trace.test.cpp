@@ -1,7 +1,7 @@
 // What a virtual cluster reports about the application.
 #include "rollcall/service.hpp"
 #include "rollcall/testing.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <iostream>
 #include <sstream>

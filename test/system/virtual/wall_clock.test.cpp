@@ -1,7 +1,7 @@
 // The wall clock of a virtual cluster, and `tracker::now`, through public headers only.
 #include "rollcall/rollcall.hpp"
 #include "rollcall/testing.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <chrono>
 #include <string_view>

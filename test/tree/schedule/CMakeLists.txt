@@ -70,7 +70,7 @@ if(PROJECT_IS_TOP_LEVEL AND ROLLCALL_BUILD_TOOLS AND ROLLCALL_BUILD_EXAMPLES AND
    AND NOT ROLLCALL_SANITIZE)
   set(left_out)
   if(NOT TARGET rollcall_phoenix)
-    list(APPEND left_out test/apps/phoenix/)
+    list(APPEND left_out server/test/phoenix/)
   endif()
   file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/compiled.txt "${compiled}")
   add_test(NAME sources_used COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sources-used ${PROJECT_BINARY_DIR}

@@ -1,7 +1,7 @@
 // The table of why clients of a gateway went away.
-#include "program/commands/departures.hpp"
+#include "cli/commands/departures.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <cstdint>
 

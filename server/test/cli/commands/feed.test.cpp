@@ -1,8 +1,8 @@
-#include "program/commands/feed.hpp"
+#include "cli/commands/feed.hpp"
 
-#include "program/commands/json_lines.hpp"
+#include "cli/commands/json_lines.hpp"
 #include "rollcall/rollcall.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <boost/json/parse.hpp>
 

@@ -1,9 +1,9 @@
-#include "program/commands/json_lines.hpp"
+#include "cli/commands/json_lines.hpp"
 
 #include "base/text.hpp"
 #include "json/writer.hpp"
-#include "test/catch.hpp"
-#include "program/commands/arguments.hpp"
+#include "test/support/catch.hpp"
+#include "cli/commands/arguments.hpp"
 
 #include <boost/json/parse.hpp>
 

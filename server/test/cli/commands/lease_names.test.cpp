@@ -1,7 +1,7 @@
 // The table of the names that a driver gives its leases.
-#include "program/commands/lease_names.hpp"
+#include "cli/commands/lease_names.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <chrono>

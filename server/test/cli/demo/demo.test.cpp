@@ -1,8 +1,8 @@
 // `rollcall demo`: its parts, and complete runs in the terminal and for browsers.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
-#include "program/demo/roll.hpp"
-#include "program/demo/view.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
+#include "cli/demo/roll.hpp"
+#include "cli/demo/view.hpp"
 
 #include <boost/json/parse.hpp>
 

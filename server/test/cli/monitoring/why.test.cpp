@@ -1,6 +1,6 @@
 // `rollcall why` with the files that people give it.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
+#include "test/support/catch.hpp"
 
 #include <cstdlib>
 #include <filesystem>

@@ -1,7 +1,7 @@
-#include "program/output/line_output.hpp"
+#include "cli/output/line_output.hpp"
 
-#include "test/catch.hpp"
-#include "program/commands/json_lines.hpp"
+#include "test/support/catch.hpp"
+#include "cli/commands/json_lines.hpp"
 
 #include <atomic>
 #include <csignal>

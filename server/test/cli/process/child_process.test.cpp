@@ -1,7 +1,7 @@
-#include "program/process/child_process.hpp"
+#include "cli/process/child_process.hpp"
 
 #include "base/descriptor.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <sched.h>
 #include <thread>

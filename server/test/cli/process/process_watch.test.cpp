@@ -1,8 +1,8 @@
-#include "program/process/process_watch.hpp"
+#include "cli/process/process_watch.hpp"
 
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
-#include "program/process/child_process.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
+#include "cli/process/child_process.hpp"
 
 #include <chrono>
 #include <condition_variable>

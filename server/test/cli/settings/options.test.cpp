@@ -1,8 +1,8 @@
-#include "program/settings/options.hpp"
+#include "cli/settings/options.hpp"
 
 #include "base/text.hpp"
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
 
 #include <algorithm>
 #include <filesystem>

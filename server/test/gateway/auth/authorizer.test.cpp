@@ -4,8 +4,8 @@
 
 #include "gateway/auth/rules.hpp"
 #include "gateway/channels/client.hpp"
-#include "test/matchers.hpp"
-#include "test/sample.hpp"
+#include "test/support/matchers.hpp"
+#include "test/support/sample.hpp"
 
 #include <algorithm>
 #include <random>

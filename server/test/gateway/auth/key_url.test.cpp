@@ -3,7 +3,7 @@
 
 #include "gateway/auth/key_schedule.hpp"
 #include "gateway/auth/published_keys.hpp"
-#include "test/matchers.hpp"
+#include "test/support/matchers.hpp"
 
 #include <random>
 #include <vector>

@@ -3,7 +3,7 @@
 #include "gateway/auth/json_web_key.hpp"
 #include "gateway/auth/origin.hpp"
 #include "gateway/basics/url.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall::gateway;
 

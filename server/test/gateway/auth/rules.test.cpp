@@ -3,7 +3,7 @@
 
 #include "gateway/auth/claims.hpp"
 #include "gateway/auth/rights.hpp"
-#include "test/matchers.hpp"
+#include "test/support/matchers.hpp"
 
 using namespace rollcall::gateway;
 

@@ -3,7 +3,7 @@
 
 #include "gateway/auth/rules.hpp"
 #include "gateway/channels/client.hpp"
-#include "test/matchers.hpp"
+#include "test/support/matchers.hpp"
 
 #include <chrono>
 

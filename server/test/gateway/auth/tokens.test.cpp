@@ -2,7 +2,7 @@
 #include "gateway/auth/tokens.hpp"
 
 #include "gateway/auth/json_web_key.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <cstdio>
 #include <filesystem>

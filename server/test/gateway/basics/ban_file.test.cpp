@@ -1,6 +1,6 @@
 #include "gateway/basics/ban_file.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <sstream>
 

@@ -1,6 +1,6 @@
 #include "gateway/basics/ban_list.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <numeric>

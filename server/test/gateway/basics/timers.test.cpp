@@ -1,6 +1,6 @@
 #include "gateway/basics/timers.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <memory>
 #include <string>

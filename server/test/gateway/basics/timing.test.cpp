@@ -1,7 +1,7 @@
 #include "gateway/basics/timing.hpp"
 
 #include "rollcall/gateway_options.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::gateway::timing {
 

@@ -1,6 +1,6 @@
 // The application decides about joins and answers events.
 #include "gateway/channels/client.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <chrono>
 

@@ -1,6 +1,6 @@
 #include "gateway/channels/client.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <chrono>
 

@@ -1,7 +1,7 @@
 // A channel and its parts, without a client.
 #include "gateway/channels/client_channel.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::gateway {
 

@@ -1,7 +1,7 @@
 #include "gateway/channels/frame.hpp"
 
 #include "gateway/channels/plain_frame.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall::gateway;
 

@@ -1,6 +1,6 @@
 // Clients of @supabase/realtime-js.
 #include "gateway/channels/client.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <chrono>
 

@@ -17,7 +17,7 @@ export const patience = 60_000 // the machine may be loaded; no test measures ti
 export const ownedByTest = new AsyncLocalStorage() // See runner.mjs.
 
 // Returns the first port of a block that no other test process uses. A process holds its block by
-// binding the first port for UDP until it exits. test/system/process/relay.cpp does the same.
+// binding the first port for UDP until it exits. test/support/relay.cpp does the same.
 const portsPerBlock = 250
 async function claimPortBlock() {
   for (let first = 20_000; first < 32_500; first += portsPerBlock) {

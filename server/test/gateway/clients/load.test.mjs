@@ -98,7 +98,7 @@ test("an overloaded gateway sheds events, says so, and serves everybody else", a
   assert.equal(rejections().length, shed, "an event after the overload is accepted")
 })
 
-// How many updates are replaced depends on the speed of the tracker. test/apps/gateway/load/load.test.cpp stalls it.
+// How many updates are replaced depends on the speed of the tracker. server/test/gateway/load/load.test.cpp stalls it.
 test("in a burst of updates the newest wins, and each one that is replaced is counted", async t => {
   const a = await gateway(...noRateLimits)
   const topics = upTo(60).map(n => "room:" + n), versions = upTo(5), last = versions.at(-1)

@@ -1,4 +1,4 @@
-// The simulated client (sim/gateway/page.cpp) keeps the same lists as phoenix.js and realtime-js. Here
+// The simulated client (server/sim/gateway/page.cpp) keeps the same lists as phoenix.js and realtime-js. Here
 // ROLLCALL is the program rollcall_sim.
 import test from "node:test"
 import assert from "node:assert/strict"

@@ -72,7 +72,7 @@ const visits = [
 ]
 
 test("the visits use every route", async () => {
-  const used = [], source = readFileSync(process.env.ROLLCALL_DOCS + "/../apps/gateway/api/routes.cpp", "utf8")
+  const used = [], source = readFileSync(process.env.ROLLCALL_DOCS + "/../server/gateway/api/routes.cpp", "utf8")
   for (const visit of visits) await visit(async (_, method, path) => used.push(`${method} ${path.replace(/^\/realtime\/v1|\?.*/g, "")}`), "ada")
   const routes = [...source.matchAll(/\{"([A-Z]+)", "(.*?)"/g)].map(([, method, path]) => `^${method} /${path.replace(/\{\w+\}/g, "[^/]+")}$`)
   assert.notEqual(routes.length, 0)

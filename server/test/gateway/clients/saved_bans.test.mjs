@@ -275,7 +275,7 @@ test("gateways that share a file keep each other's bans when they rewrite it", a
 
 test("the sample of version 1 opens, and a file of another version is left alone", async t => {
   const start = await restartable(t, ["--http", "127.0.0.1:0"])
-  cpSync(process.env.ROLLCALL_DOCS + "/../test/data/bans-v1", start.directory, { recursive: true })
+  cpSync(process.env.ROLLCALL_DOCS + "/../server/test/data/bans-v1", start.directory, { recursive: true })
   assert.deepEqual(await listOf(await start()), [
     { key: "ada", topic: null, expires: 4102444800000 },
     { key: "bob", topic: "room:1", expires: 4102444800000 },
@@ -287,7 +287,7 @@ test("the sample of version 1 opens, and a file of another version is left alone
 })
 
 test("the file that release 1.0.0 has written opens whole, also at another address", async t => {
-  const sample = process.env.ROLLCALL_DOCS + "/../test/data/bans-1.0.0"
+  const sample = process.env.ROLLCALL_DOCS + "/../server/test/data/bans-1.0.0"
   const { bans } = JSON.parse(readFileSync(sample + "/listed.json", "utf8")) // the response of that release
   for (const address of ["127.0.0.1:0", `127.0.0.1:${await freePort()}`]) {
     const start = await restartable(t, ["--http", address])

@@ -1,5 +1,5 @@
 // Gateways are one cluster and give no wrong list, however they were started.
-// sim/mesh/installations.hpp explores the same cases under many seeds.
+// test/sim/mesh/installations.hpp explores the same cases under many seeds.
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { chmodSync, writeFileSync } from "node:fs"

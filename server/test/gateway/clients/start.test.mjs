@@ -6,7 +6,7 @@ import { Program, connect, freePort, gateway, join, member, metric, named, raw, 
 import { Provider, SigningKey, certificate, file } from "./identity.mjs"
 import test from "./runner.mjs"
 
-const table = readFileSync(process.env.ROLLCALL_DOCS + "/../apps/gateway/api/routes.cpp", "utf8").match(/route_table\[\] = \{([^]*?)\n\};/)[1]
+const table = readFileSync(process.env.ROLLCALL_DOCS + "/../server/gateway/api/routes.cpp", "utf8").match(/route_table\[\] = \{([^]*?)\n\};/)[1]
 const routes = [...table.matchAll(/\{"([A-Z]+)",\s+"([^"]+)"/g)].map(([, method, path]) => ({ method, path }))
 const ungated = ["GET health", "POST socket/longpoll"]
 const proxied = { "x-forwarded-for": "127.0.0.1" }, trust = ["--trusted-proxy", "127.0.0.1"]

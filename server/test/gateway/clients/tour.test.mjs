@@ -1,4 +1,4 @@
-// Takes the manual's recipes through the ordinary events of a cluster. Three services (test/system/recipes/node.cpp) and two
+// Takes the manual's recipes through the ordinary events of a cluster. Three services (server/test/gateway/tour_node.cpp) and two
 // gateways share one room. After each event, every recipe must show what the users have done.
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"

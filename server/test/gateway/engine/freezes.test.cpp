@@ -1,6 +1,7 @@
-// What keeps real time during a freeze. sim/gateway/freeze.cpp checks the deadlines that do not.
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+// What keeps real time during a freeze. server/sim/gateway/freeze.cpp checks the deadlines that do
+// not.
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace gateway_freezes {
 namespace {

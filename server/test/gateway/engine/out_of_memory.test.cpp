@@ -1,6 +1,6 @@
 // A gateway goes on after an allocation has failed: no flag or counter stays stuck.
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

@@ -1,6 +1,6 @@
 #include "gateway/follow/followers.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,8 +1,8 @@
 // The topics of a stream on which the application decides.
 #include "gateway/follow/topic_filter.hpp"
 
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

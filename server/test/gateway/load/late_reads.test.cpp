@@ -1,6 +1,6 @@
 // How an overloaded gateway saves time on reading, and on work that nobody would see.
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

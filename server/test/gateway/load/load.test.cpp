@@ -1,8 +1,8 @@
 // A gateway under load: what it sheds, what waits, and the limit of each queue.
 #include "gateway/load/turn_queue.hpp"
 #include "gateway/load/write_pacer.hpp"
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

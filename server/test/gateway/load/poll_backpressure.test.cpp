@@ -1,7 +1,7 @@
 // Events of the backend wait for healthy long-poll clients, and not for the others.
 #include "gateway/transport/long_poll.hpp"
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

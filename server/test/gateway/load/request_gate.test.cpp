@@ -1,8 +1,8 @@
 // Which requests a starting gateway serves, and when.
 #include "gateway/load/request_gate.hpp"
 
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

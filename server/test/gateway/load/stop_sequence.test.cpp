@@ -1,7 +1,7 @@
 #include "gateway/load/stop_sequence.hpp"
 
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 #include <set>
 

@@ -1,6 +1,6 @@
 #include "gateway/peers/lease_desk.hpp"
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

@@ -1,8 +1,8 @@
-// The leases of users, and handovers that fail. sim/gateway checks those that succeed.
+// The leases of users, and handovers that fail. server/sim/gateway checks those that succeed.
 #include "gateway/peers/lease_desk.hpp"
 
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 #include <boost/json/parse.hpp>
 

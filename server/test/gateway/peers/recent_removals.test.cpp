@@ -2,8 +2,8 @@
 #include "gateway/peers/recent_removals.hpp"
 
 #include "gateway/follow/request.hpp"
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

@@ -2,8 +2,8 @@
 // recorded_messages.txt: gateways of all releases must understand each other.
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/transport/long_poll.hpp"
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 #include <boost/json/parse.hpp>
 
@@ -86,7 +86,7 @@ TEST_CASE_METHOD(recorded_pair, "peer messages: each kind has the bytes of the r
   a.logic->say_bye();
   exchange();
 
-  std::ifstream file{ROLLCALL_SOURCE_DIR "/test/apps/gateway/peers/recorded_messages.txt"};
+  std::ifstream file{ROLLCALL_SOURCE_DIR "/server/test/gateway/peers/recorded_messages.txt"};
   std::set<std::string> kinds;
   for (std::string line; std::getline(file, line);) {
     INFO(line);

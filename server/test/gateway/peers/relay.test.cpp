@@ -2,8 +2,8 @@
 // forwarded long polls.
 #include "gateway/shell/peer_inbox.hpp"
 #include "gateway/transport/long_poll.hpp"
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

@@ -1,7 +1,7 @@
-// One link between gateways delivers late. sim/gateway draws such stalls at random.
+// One link between gateways delivers late. server/sim/gateway draws such stalls at random.
 #include "gateway/peers/lease_desk.hpp"
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

@@ -1,6 +1,6 @@
 #include "gateway/rooms/catch_up.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 namespace rollcall::gateway {
 

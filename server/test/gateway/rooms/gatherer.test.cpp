@@ -1,7 +1,7 @@
 #include "gateway/rooms/gatherer.hpp"
 
 #include "gateway/rooms/presence_json.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::gateway;

@@ -1,8 +1,8 @@
 // The table of listeners and the two classes that send to it, without a room.
 #include "gateway/rooms/event_fanout.hpp"
 #include "gateway/rooms/list_sender.hpp"
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

@@ -1,6 +1,6 @@
 // A page of `presence_list`, and the messages that continue it.
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

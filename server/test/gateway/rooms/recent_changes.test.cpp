@@ -1,6 +1,6 @@
 #include "gateway/rooms/recent_changes.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::gateway;

@@ -2,8 +2,8 @@
 #include "gateway/server_access.hpp"
 #include "rollcall/gateway.hpp"
 #include "rollcall/rollcall.hpp"
-#include "test/apps/gateway/server/page.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/server/page.hpp"
+#include "test/support/catch.hpp"
 
 #include <caf/all.hpp>
 

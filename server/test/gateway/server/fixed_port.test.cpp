@@ -1,6 +1,6 @@
 // A gateway without seeds admits its users at once, but the application's queries still wait.
 #include "rollcall/gateway.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 namespace gateway_fixed_port {
 

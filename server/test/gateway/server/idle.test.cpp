@@ -1,7 +1,7 @@
 // A gateway with little to do never looks like a slow subscriber to its tracker.
 #include "rollcall/gateway.hpp"
-#include "test/actors/fixture.hpp"
-#include "test/apps/gateway/server/page.hpp"
+#include "test/gateway/server/page.hpp"
+#include "test/support/fixture.hpp"
 
 TEST_CASE("a gateway has acknowledged each diff when its client gets it", "[gateway]") {
   fixture::test_system system;

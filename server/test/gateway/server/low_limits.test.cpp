@@ -1,5 +1,5 @@
 #include "rollcall/gateway.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 TEST_CASE("a tracker's low limits do not reject the gateway's own presences", "[gateway]") {
   fixture::test_system system;

@@ -1,9 +1,9 @@
 // Options and calls of an embedded gateway that the CLI's tests do not reach.
 #include "rollcall/gateway.hpp"
 #include "rollcall/rollcall.hpp"
-#include "test/apps/gateway/server/page.hpp"
-#include "test/catch.hpp"
-#include "test/certificates.hpp"
+#include "test/gateway/server/page.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/certificates.hpp"
 
 namespace {
 

@@ -1,8 +1,8 @@
 // A gateway in a program of its own, whose handlers are late, throw, or call the gateway.
 #include "rollcall/gateway.hpp"
 #include "rollcall/rollcall.hpp"
-#include "test/apps/gateway/server/page.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/server/page.hpp"
+#include "test/support/catch.hpp"
 
 #include <caf/all.hpp>
 

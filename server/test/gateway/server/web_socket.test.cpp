@@ -2,7 +2,7 @@
 // the event loop runs only when the test says so.
 #include "gateway/server/web_socket.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 

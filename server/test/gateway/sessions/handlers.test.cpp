@@ -1,7 +1,7 @@
 // Handlers that answer late or never, and tokens that change while they decide.
 #include "gateway/auth/rules.hpp"
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

@@ -1,7 +1,7 @@
 // Presences of clients whose connection has closed.
 #include "gateway/sessions/lingering.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using rollcall::gateway::lingering_members;
 

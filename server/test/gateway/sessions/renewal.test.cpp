@@ -1,7 +1,7 @@
 // What `joins` learns at a renewal, and what becomes of a presence if it cannot decide.
 // Also what a removal does to a page that is retrying its join.
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

@@ -1,6 +1,6 @@
 // What a client gets between its admission and the tracker's reply, and after a rejection.
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

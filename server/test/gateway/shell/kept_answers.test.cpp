@@ -1,7 +1,7 @@
 // Answers that take long are kept for a while.
 #include "gateway/shell/kept_answers.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <chrono>
 #include <string>

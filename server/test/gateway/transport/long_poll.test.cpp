@@ -1,8 +1,8 @@
 // Long-poll sessions whose client has dropped its poll.
 #include "gateway/transport/long_poll.hpp"
 
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

@@ -1,7 +1,7 @@
 // The messages of a WebSocket, from bytes that come in any pieces.
 #include "gateway/transport/message_reader.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <cstdint>
 #include <random>

@@ -1,6 +1,6 @@
 #include "gateway/transport/poll_queue.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using rollcall::gateway::outgoing;
 using rollcall::gateway::poll_queue;

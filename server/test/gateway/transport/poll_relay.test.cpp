@@ -1,7 +1,7 @@
 // Long polls whose session was on a gateway that has crashed.
 #include "gateway/transport/long_poll.hpp"
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

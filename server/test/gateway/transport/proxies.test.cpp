@@ -2,7 +2,7 @@
 #include "gateway/transport/proxies.hpp"
 
 #include "gateway/basics/rate_table.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall::gateway;
 using namespace std::chrono_literals;

@@ -1,6 +1,6 @@
 #include "gateway/transport/send_buffer.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <array>
 #include <random>

@@ -1,8 +1,8 @@
 // A WebSocket whose kernel takes only what the test allows.
 #include "gateway/transport/socket_state.hpp"
 
-#include "test/apps/gateway/engine_rig.hpp"
-#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+#include "test/support/catch.hpp"
 
 namespace rig {
 

@@ -1,5 +1,5 @@
 #include "phoenix/options.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using rollcall::phoenix::cookie_in;
 

@@ -2,7 +2,7 @@
 #include "phoenix/dialer.hpp"
 
 #include "phoenix/options.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <arpa/inet.h>
 #include <condition_variable>

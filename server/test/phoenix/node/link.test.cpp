@@ -2,7 +2,7 @@
 #include "phoenix/link.hpp"
 
 #include "phoenix/limits.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <array>
 #include <string>

@@ -4,7 +4,7 @@
 #include "phoenix/bridge.hpp"
 #include "phoenix/meta_terms.hpp"
 #include "phoenix/options.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 using namespace fixture;
 using namespace rollcall::phoenix;

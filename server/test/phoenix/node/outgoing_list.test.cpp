@@ -1,6 +1,6 @@
 #include "phoenix/outgoing_list.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 using namespace rollcall::phoenix;
 

@@ -3,9 +3,9 @@
 #include "test/cluster/wire/basp.hpp"
 
 #include "cluster/wire/packet.hpp"
-#include "test/catch.hpp"
-#include "test/system/hostile/honest.hpp"
-#include "test/system/hostile/member.hpp"
+#include "test/support/catch.hpp"
+#include "test/with_library/hostile/honest.hpp"
+#include "test/cluster/caf/member.hpp"
 
 #include <algorithm>
 #include <cstdio>

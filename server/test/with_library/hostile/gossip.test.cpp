@@ -1,10 +1,10 @@
 // A malicious member sends gossip frames: false claims about other nodes, frames that are expensive
 // to process, and damaged ones.
 #include "cluster/wire/packet.hpp"
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 #include "test/cluster/wire/samples.hpp"
-#include "test/system/hostile/honest.hpp"
-#include "test/system/hostile/member.hpp"
+#include "test/with_library/hostile/honest.hpp"
+#include "test/cluster/caf/member.hpp"
 
 #include <boost/json/array.hpp>
 

@@ -1,6 +1,6 @@
-#include "test/system/hostile/honest.hpp"
+#include "test/with_library/hostile/honest.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <cstdio>

@@ -2,7 +2,7 @@
 // whatever another member does.
 #pragma once
 
-#include "test/system/process/harness.hpp"
+#include "test/process/harness.hpp"
 
 #include <chrono>
 #include <functional>

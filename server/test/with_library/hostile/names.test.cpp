@@ -1,11 +1,11 @@
 // A malicious member uses the names of other nodes, very many names or connections, or a revoked
 // certificate.
 #include "cluster/wire/packet.hpp"
-#include "test/catch.hpp"
-#include "test/certificates.hpp"
-#include "test/system/hostile/member.hpp"
-#include "test/system/hostile/honest.hpp"
-#include "test/system/hostile/member.hpp"
+#include "test/support/catch.hpp"
+#include "test/support/certificates.hpp"
+#include "test/cluster/caf/member.hpp"
+#include "test/with_library/hostile/honest.hpp"
+#include "test/cluster/caf/member.hpp"
 
 #include <csignal>
 #include <filesystem>

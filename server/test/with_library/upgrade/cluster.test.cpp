@@ -1,6 +1,6 @@
 // Nodes of the current and of the next version in one cluster.
-#include "test/catch.hpp"
-#include "test/system/process/harness.hpp"
+#include "test/support/catch.hpp"
+#include "test/process/harness.hpp"
 
 #include <boost/json/array.hpp>
 

@@ -3,7 +3,7 @@
 #include "cluster/wire/encode.cpp"
 #undef encode
 
-#include "test/compat/upgrade/next.hpp"
+#include "test/with_library/upgrade/next.hpp"
 
 #include <atomic>
 

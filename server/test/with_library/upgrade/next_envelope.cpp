@@ -2,7 +2,7 @@
 #include "cluster/wire/packet.cpp"
 #undef encode
 
-#include "test/compat/upgrade/next.hpp"
+#include "test/with_library/upgrade/next.hpp"
 
 namespace rollcall::cluster {
 

@@ -2,7 +2,7 @@
 #include "cluster/wire/hello.cpp"
 #undef encode
 
-#include "test/compat/upgrade/next.hpp"
+#include "test/with_library/upgrade/next.hpp"
 
 namespace rollcall::cluster {
 

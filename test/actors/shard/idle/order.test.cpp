@@ -2,7 +2,7 @@
 // tracker stops. Each result must equal what that follower's diffs have told it by then.
 #include "rollcall/service.hpp"
 #include "test/actors/shard/idle/witness.hpp"
-#include "test/sample.hpp"
+#include "test/support/sample.hpp"
 
 #include <random>
 

@@ -2,7 +2,7 @@
 #include "actors/messages/access.hpp"
 #include "test/actors/shard/idle/witness.hpp"
 #include "test/actors/virtual_nodes.hpp"
-#include "test/system/process/relay.hpp"
+#include "test/support/relay.hpp"
 
 #include <caf/io/broker.hpp>
 #include <caf/io/middleman.hpp>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cluster/runtime/caf_system.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/support/fixture.hpp"
 
 #include <atomic>
 

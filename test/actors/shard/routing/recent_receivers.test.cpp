@@ -1,6 +1,6 @@
 #include "actors/shard/routing/recent_receivers.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 TEST_CASE("the receivers of a topic are found once between two changes, in a bounded table") {
   rollcall::actors::recent_receivers recent;

@@ -1,7 +1,7 @@
 // The expected values come from XXH3-64 and SplitMix64 themselves. They must never change.
 #include "actors/shard/routing/sticky_hash.hpp"
 
-#include "test/catch.hpp"
+#include "test/support/catch.hpp"
 
 TEST_CASE("the hash of sticky IDs is the same in every release") {
   using namespace rollcall::actors;

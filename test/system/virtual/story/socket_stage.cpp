@@ -1,8 +1,8 @@
 // Each node is a process behind the fault proxy. It reads commands from its input, prints what it
 // is told, and stops gracefully when its input ends.
 #include "base/descriptor.hpp"
-#include "test/eventually.hpp"
-#include "test/system/process/relay.hpp"
+#include "test/support/eventually.hpp"
+#include "test/support/relay.hpp"
 #include "test/system/virtual/story/stage.hpp"
 
 #include <array>
