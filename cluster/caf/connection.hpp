@@ -10,9 +10,9 @@
 // Thread-safety: an admission has none; connection_state may be used by any thread.
 #pragma once
 
+#include "base/address.hpp"
 #include "base/descriptor.hpp"
 #include "cluster/caf/tls.hpp"
-#include "cluster/mesh/address.hpp"
 #include "cluster/wire/preamble.hpp"
 
 #include <chrono>

@@ -13,8 +13,8 @@
 // their state, so that `close` need not wait for them.
 #pragma once
 
+#include "base/address.hpp"
 #include "cluster/caf/connection.hpp"
-#include "cluster/mesh/address.hpp"
 #include "rollcall/cluster_limits.hpp"
 
 #include <chrono>

@@ -1,9 +1,9 @@
 #include "cluster/caf/gate.hpp"
 
+#include "base/address.hpp"
 #include "base/descriptor.hpp"
 #include "base/platform.hpp"
 #include "cluster/caf/connection.hpp"
-#include "cluster/mesh/address.hpp"
 #include "cluster/runtime/process_clock.hpp"
 #include "cluster/wire/packet.hpp"
 

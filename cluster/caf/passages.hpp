@@ -17,7 +17,7 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include "cluster/mesh/address.hpp"
+#include "base/address.hpp"
 #include "cluster/mesh/failure_times.hpp"
 #include "cluster/mesh/relay_tickets.hpp"
 #include "cluster/wire/preamble.hpp"

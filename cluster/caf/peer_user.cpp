@@ -1,8 +1,8 @@
 #include "cluster/caf/peer_user.hpp"
 
+#include "base/address.hpp"
 #include "base/platform.hpp"
 #include "cluster/caf/connection.hpp"
-#include "cluster/mesh/address.hpp"
 
 #include <cerrno>
 #include <string>

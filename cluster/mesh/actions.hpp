@@ -1,8 +1,8 @@
 // The input and the output of the membership state machine.
 #pragma once
 
+#include "base/address.hpp"
 #include "base/instant.hpp"
-#include "cluster/mesh/address.hpp"
 #include "cluster/mesh/peers.hpp"
 #include "cluster/wire/hello.hpp"
 #include "cluster/wire/packet.hpp"

@@ -1,7 +1,7 @@
 // The configuration of the membership state machine.
 #pragma once
 
-#include "cluster/mesh/address.hpp"
+#include "base/address.hpp"
 #include "cluster/mesh/backoff.hpp"
 #include "cluster/mesh/failure_times.hpp"
 #include "cluster/mesh/peers.hpp"

@@ -4,9 +4,9 @@
 // Pure. Thread-safety: none; one call at a time.
 #pragma once
 
+#include "base/address.hpp"
 #include "base/log_throttle.hpp"
 #include "base/peer_contact.hpp"
-#include "cluster/mesh/address.hpp"
 #include "cluster/mesh/backoff.hpp"
 #include "cluster/mesh/path_health.hpp"
 #include "rollcall/errc.hpp"

@@ -5,8 +5,8 @@
 // second ticket once the asker has connected.
 #pragma once
 
+#include "base/address.hpp"
 #include "base/instant.hpp"
-#include "cluster/mesh/address.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,9 +1,9 @@
 #include "cli/monitoring/ask.hpp"
 
+#include "base/address.hpp"
 #include "cli/monitoring/http_server.hpp"
 #include "cli/output/printable.hpp"
 #include "cli/settings/options.hpp"
-#include "cluster/mesh/address.hpp"
 #include "json/read.hpp"
 
 #include <boost/json/array.hpp>

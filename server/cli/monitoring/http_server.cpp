@@ -1,6 +1,6 @@
 #include "cli/monitoring/http_server.hpp"
 
-#include "cluster/mesh/address.hpp"
+#include "base/address.hpp"
 #include "gateway/basics/url.hpp"
 #include "gateway/net/event_loop.hpp"
 

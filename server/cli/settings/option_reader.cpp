@@ -1,11 +1,11 @@
 #include "cli/settings/option_reader.hpp"
 
+#include "base/address.hpp"
 #include "base/text.hpp"
 #include "base/user_file.hpp"
 #include "cli/settings/command_line.hpp"
 #include "cli/settings/environment.hpp"
 #include "cli/settings/settings_file.hpp"
-#include "cluster/mesh/address.hpp"
 
 #include <boost/program_options.hpp>
 #include <fmt/format.h>

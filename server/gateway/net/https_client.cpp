@@ -1,8 +1,8 @@
 #include "gateway/net/https_client.hpp"
 
+#include "base/address.hpp"
 #include "base/platform.hpp"
 #include "base/user_file.hpp"
-#include "cluster/mesh/address.hpp"
 #include "gateway/net/event_loop.hpp"
 
 #include <boost/asio/ssl/context.hpp>

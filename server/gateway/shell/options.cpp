@@ -1,6 +1,6 @@
 #include "gateway/shell/options.hpp"
 
-#include "cluster/mesh/address.hpp"
+#include "base/address.hpp"
 #include "gateway/auth/claims.hpp"
 #include "gateway/auth/key_url.hpp"
 #include "gateway/auth/mistakes.hpp"

@@ -1,6 +1,6 @@
 #include "test/cluster/caf/member.hpp"
 
-#include "cluster/mesh/address.hpp"
+#include "base/address.hpp"
 #include "cluster/wire/basp_check.hpp"
 #include "cluster/wire/hello.hpp"
 #include "cluster/wire/packet.hpp"

@@ -1,7 +1,7 @@
 // Implements raw.hpp. This file has no tests.
 #include "test/cluster/caf/raw.hpp"
 
-#include "cluster/mesh/address.hpp"
+#include "base/address.hpp"
 
 #include <arpa/inet.h>
 #include <cerrno>

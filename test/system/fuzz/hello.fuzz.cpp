@@ -2,7 +2,7 @@
 // addresses.
 #include "cluster/wire/hello.hpp"
 
-#include "cluster/mesh/address.hpp"
+#include "base/address.hpp"
 #include "cluster/wire/dispatch.hpp"
 #include "cluster/wire/packet.hpp"
 #include "test/system/fuzz/sealed.hpp"

@@ -1,4 +1,4 @@
-#include "cluster/mesh/address.hpp"
+#include "base/address.hpp"
 
 #include <algorithm>
 #include <array>

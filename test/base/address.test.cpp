@@ -1,5 +1,5 @@
 // Parsing of HOST:PORT, and tests for loopback and wildcard hosts.
-#include "cluster/mesh/address.hpp"
+#include "base/address.hpp"
 
 #include "test/support/catch.hpp"
 
