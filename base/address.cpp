@@ -5,7 +5,7 @@
 #include <charconv>
 #include <optional>
 
-namespace rollcall::cluster {
+namespace rollcall {
 
 namespace {
 
@@ -75,12 +75,8 @@ std::string to_string(const address& x) {
   return (v6 ? "[" + x.host + "]" : x.host) + ":" + std::to_string(x.port);
 }
 
-parsed_address parse_address(std::string_view text, port_zero zero) {
-  parsed_address result;
-  auto fail = [&](std::string_view why) {
-    result.problem = refuse(text, why);
-    return result;
-  };
+std::expected<address, problem> parse_address(std::string_view text, port_zero zero) {
+  auto fail = [&](std::string_view why) { return std::unexpected{refuse(text, why)}; };
   if (text.find_first_of(", ") != std::string_view::npos) return fail("name one address only");
   if (text.empty()) return fail("it is empty");
   if (only(text, "0123456789")) return fail("the host is missing");
@@ -108,21 +104,15 @@ parsed_address parse_address(std::string_view text, port_zero zero) {
   if (host.empty()) return fail("the host is missing");
   if (port.empty()) return fail("the port is missing");
   if (host.size() > max_host_bytes) return fail("the host is longer than 255 bytes");
-  result.value.host.assign(host);
+  address result{std::string{host}};
   // A zone is the name of an interface, in which case matters.
-  for (std::size_t i = 0; i < host.size() && host[i] != '%'; ++i)
-    result.value.host[i] = lower(host[i]);
-  if (!std::all_of(result.value.host.begin(), result.value.host.end(),
-                   brackets ? ipv6_char : host_char)) {
-    result.value = {};
+  for (std::size_t i = 0; i < host.size() && host[i] != '%'; ++i) result.host[i] = lower(host[i]);
+  if (!std::all_of(result.host.begin(), result.host.end(), brackets ? ipv6_char : host_char))
     return fail("the host contains characters that are not allowed in host names");
-  }
   const auto number = parse_port(port);
-  if (!number || (*number == 0 && zero == port_zero::refused)) {
-    result.value = {};
+  if (!number || (*number == 0 && zero == port_zero::refused))
     return fail("the port must be a number from 1 to 65535");
-  }
-  result.value.port = *number;
+  result.port = *number;
   return result;
 }
 
@@ -143,4 +133,4 @@ bool is_any(std::string_view host) noexcept {
   return host.find(':') != std::string_view::npos && only(host, "0:");
 }
 
-} // namespace rollcall::cluster
+} // namespace rollcall

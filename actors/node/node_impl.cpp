@@ -20,8 +20,8 @@ namespace rollcall {
 namespace {
 
 bool is_own_seed(const cluster_options& options) {
-  return options.seeds.empty()
-         && cluster::parse_address(options.listen, cluster::port_zero::allowed).value.port != 0;
+  const auto where = parse_address(options.listen, port_zero::allowed);
+  return options.seeds.empty() && where && where->port != 0;
 }
 
 expected<cluster::endpoint_config> make_endpoint_config(caf::actor_system& system,

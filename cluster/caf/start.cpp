@@ -43,14 +43,14 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   };
   if (auto wrong = check_names(config)) return fail(std::move(wrong));
   auto listen = parse_address(config.listen, port_zero::allowed);
-  if (listen.problem) return fail(std::move(listen.problem));
-  if (auto wrong = check_loopback(config, listen.value, "listening on"))
+  if (!listen) return fail(std::move(listen.error()));
+  if (auto wrong = check_loopback(config, *listen, "listening on"))
     return fail(std::move(wrong));
   auto advertise = listen;
   if (!config.advertise.empty()) {
     advertise = parse_address(config.advertise);
-    if (advertise.problem) return fail(std::move(advertise.problem));
-  } else if (is_any(listen.value.host)) {
+    if (!advertise) return fail(std::move(advertise.error()));
+  } else if (is_any(listen->host)) {
     return fail({errc::bad_address, "the listen address is a wildcard: set advertise to the "
                                     "HOST:PORT that peers should dial"});
   }
@@ -59,11 +59,11 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   setup.max_open_resolves = config.max_open_resolves;
   for (const auto& text : config.seeds) {
     auto seed = parse_address(text);
-    if (seed.problem) return fail(std::move(seed.problem));
-    if (is_numeric(seed.value.host))
-      if (auto wrong = check_loopback(config, seed.value, "the seed"))
+    if (!seed) return fail(std::move(seed.error()));
+    if (is_numeric(seed->host))
+      if (auto wrong = check_loopback(config, *seed, "the seed"))
         return fail(std::move(wrong));
-    setup.mesh.seeds.push_back(std::move(seed.value));
+    setup.mesh.seeds.push_back(std::move(*seed));
   }
   auto* const provider = find_transport_provider(system);
   if (provider == nullptr && !has_network(system))
@@ -164,18 +164,18 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   rules.max_message_bytes = config.limits.max_message_bytes;
   rules.max_remote_actors = config.limits.max_remote_actors;
   guard->rules = std::make_shared<const basp_rules>(std::move(rules));
-  auto open = listening->listen(listen.value, result.broker, result.endpoint, guard);
+  auto open = listening->listen(*listen, result.broker, result.endpoint, guard);
   if (open.problem) {
     compat::anon_send(result.endpoint, stop_endpoint{});
     result.endpoint = nullptr;
     result.broker = nullptr;
     return fail(std::move(open.problem));
   }
-  listen.value.port = open.port;
-  if (config.advertise.empty()) advertise.value.port = open.port;
+  listen->port = open.port;
+  if (config.advertise.empty()) advertise->port = open.port;
   result.tls = std::move(tls);
-  result.listen = to_string(listen.value);
-  result.advertise = to_string(advertise.value);
+  result.listen = to_string(*listen);
+  result.advertise = to_string(*advertise);
   compat::anon_send(result.endpoint, endpoint_listens{open.port, result.advertise});
   return result;
 }

@@ -43,7 +43,7 @@ struct dial_self {
 /// The addresses of a name: numeric, with the port of the name. If empty, `reason` says why.
 struct looked_up {
   std::uint64_t look_up;
-  std::vector<cluster::address> addresses;
+  std::vector<rollcall::address> addresses;
   std::string reason;
   bool no_such_name = false; ///< The name server has responded that the name has no address.
   bool is_own_fault = false; ///< This process lacks a descriptor or a thread.
@@ -80,7 +80,7 @@ using event = std::variant<tick, dial_done, dial_failed, dial_self, looked_up, v
 /// or dial_self.
 struct dial {
   std::uint64_t id;
-  cluster::address where;
+  rollcall::address where;
   /// If set, `where` is a go-between, which joins the connection with one to the peer. The shell
   /// first greets it with this ticket; all that follows is said to the peer. If the peer has a
   /// connection that the peer or we have given up, it is closed before.
@@ -93,13 +93,13 @@ struct dial {
 /// Requests the addresses of a name. The shell answers with looked_up.
 struct look_up {
   std::uint64_t id;
-  cluster::address name;
+  rollcall::address name;
 };
 /// Requests the name of the node at that address, without a link. The shell answers with
 /// verified.
 struct verify {
   std::uint64_t id;
-  cluster::address where;
+  rollcall::address where;
 };
 struct send {
   channel_id to;
@@ -128,12 +128,12 @@ struct open_passage {
   channel_id to_asker;
   std::string asker;
   std::string node;
-  cluster::address where;
+  rollcall::address where;
 };
 /// A peer reaches us through the go-between at `where`, which cannot connect to us. The shell
 /// connects to it, greets it with the ticket, and then handles the connection as an accepted one.
 struct fetch_passage {
-  cluster::address where;
+  rollcall::address where;
   std::string ticket;
 };
 enum class link_end : std::uint8_t {

@@ -27,7 +27,7 @@ hello peer_discovery::with_discovery(hello x) const {
 
 void peer_discovery::link_up(channel_id channel, const hello& x, bool welcome) {
   const auto& sender = ctx_.peer_on(channel);
-  if (const auto where = parse_address(x.address); !where.problem) departed_.erase(where.value);
+  if (const auto where = parse_address(x.address); where) departed_.erase(*where);
   if (sender.is_seed()) explore_soon();
   if (joined_) return;
   const bool is_seed =
@@ -98,8 +98,8 @@ void peer_discovery::link_down(channel_id channel, link_end cause) {
 
 void peer_discovery::note_departure(const hello::member& gone) {
   if (const auto where = parse_address(gone.address);
-      !where.problem && departed_.size() < ctx_.config.max_peers)
-    departed_[where.value] = {ctx_.now, ctx_.now + ctx_.jittered(failure_times::redial)};
+      where && departed_.size() < ctx_.config.max_peers)
+    departed_[*where] = {ctx_.now, ctx_.now + ctx_.jittered(failure_times::redial)};
 }
 
 /// A peer that a seed has outlived is forgotten, because it may have been taken out of the cluster.
@@ -142,7 +142,7 @@ void peer_discovery::recall_departed() {
 
 bool peer_discovery::advertises(const peer& x, const address& where) const {
   if (x.told_address == to_string(where)) return true;
-  const auto name = ctx_.peers.names.find(parse_address(x.told_address).value);
+  const auto name = ctx_.peers.names.find(parse_address(x.told_address).value_or(address{}));
   return name != ctx_.peers.names.end() && std::ranges::count(name->second.addresses, where) != 0;
 }
 

@@ -200,12 +200,12 @@ void peer_exchange::learn_members(const std::vector<hello::member>& all,
   for (const auto& m : all) {
     if (m.name.empty() || m.name == ctx_.config.node || m.address == ctx_.config.address) continue;
     const auto where = parse_address(m.address);
-    if (where.problem) continue;
+    if (!where) continue;
     auto* p = ctx_.peers.find(m.name);
     if (p != nullptr && p->link != 0) {
       // Possibly another life of that name: remember where, in case the link ends.
       if (m.address != p->told_address)
-        ctx_.peers.place_belongs(where.value, *p, peer_book::proof::hearsay);
+        ctx_.peers.place_belongs(*where, *p, peer_book::proof::hearsay);
       continue;
     }
     if (p != nullptr) {
@@ -235,7 +235,7 @@ void peer_exchange::learn_members(const std::vector<hello::member>& all,
     }
     p->named_by = sender;
     p->may_have_left = false;
-    ctx_.peers.place_belongs(where.value, *p, peer_book::proof::hearsay);
+    ctx_.peers.place_belongs(*where, *p, peer_book::proof::hearsay);
   }
 }
 

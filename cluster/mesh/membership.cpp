@@ -439,8 +439,8 @@ void membership::impl::establish(channel_id channel, const hello& x, bool welcom
   p->faults.clear();
   p->told_address.clear();
   p->release = printable(x.release, 32);
-  if (const auto where = parse_address(x.address); !where.problem)
-    book_.place_belongs(where.value, *p, peer_book::proof::told);
+  if (const auto where = parse_address(x.address); where)
+    book_.place_belongs(*where, *p, peer_book::proof::told);
   l.peer = p->key;
   links_.emplace(channel, std::move(l));
   liveness_.link_up(channel, now_);

@@ -9,10 +9,10 @@ namespace {
 
 bool is_seed_address(const step_context& ctx, const std::string& text) {
   const auto where = parse_address(text);
-  return !where.problem && std::ranges::any_of(ctx.peers.names, [&](const auto& entry) {
-    const auto& [name, x] = entry;
-    return x.seed && (name == where.value || std::ranges::contains(x.addresses, where.value));
-  });
+  return where && std::ranges::any_of(ctx.peers.names, [&](const auto& entry) {
+           const auto& [name, x] = entry;
+           return x.seed && (name == *where || std::ranges::contains(x.addresses, *where));
+         });
 }
 
 } // namespace

@@ -21,7 +21,7 @@ struct options {
   std::string address;                      ///< advertised to peers; empty: accepts no connections
   std::string caf;                          ///< release of CAF, sent in hellos
   std::string release{oldest_peer_release}; ///< of rollcall, sent in hellos
-  std::vector<cluster::address> seeds;      ///< names or numeric addresses
+  std::vector<rollcall::address> seeds;     ///< names or numeric addresses
   /// It has no seeds, but a fixed port, at which other nodes may know it. It starts as a node does
   /// whose only seed is itself.
   bool is_own_seed = false;

@@ -43,19 +43,19 @@ struct name_entry {
   instant asked_at{0};     ///< when it began
   instant ask_at{0};       ///< the next look-up begins no earlier
   bool answered = false;   ///< at least once
-  std::vector<cluster::address> addresses; ///< numeric, of the last answer with addresses
+  std::vector<rollcall::address> addresses; ///< numeric, of the last answer with addresses
   std::string reason;                      ///< why the last look-up failed
   bool is_own_fault = false;               ///< See `looked_up`.
   backoff wait{{millis{1000}, millis{15'000}}};
 };
 
 /// By name or numeric address, with the port.
-using name_table = std::map<cluster::address, name_entry>;
+using name_table = std::map<rollcall::address, name_entry>;
 
 /// Returns each address once, at most `max_addresses_of_name`, with the address families
 /// alternating, so that a family without a route does not delay the other (RFC 8305,
 /// section 4).
-std::vector<cluster::address> in_dialing_order(std::vector<cluster::address>);
+std::vector<rollcall::address> in_dialing_order(std::vector<rollcall::address>);
 
 // -- peers --------------------------------------------------------------------
 
@@ -86,7 +86,7 @@ enum class fault : std::uint8_t {
 /// Another node, or an address of a seed whose name is not known yet.
 struct peer {
   struct place {
-    cluster::address where; ///< numeric, or a name that has to be looked up
+    rollcall::address where; ///< numeric, or a name that has to be looked up
     bool seed = false;      ///< an address of a configured seed: never forgotten
     bool reached = false;   ///< this peer answered there
     bool vacated = false;   ///< It has shut down there. The address is kept while it is a seed's.
@@ -144,7 +144,7 @@ public:
 
   /// Notes that a numeric address belongs to a seed. Returns the peer there; if none is known,
   /// a new one without a name.
-  peer& add_seed(const cluster::address&, instant now);
+  peer& add_seed(const rollcall::address&, instant now);
   bool full() const noexcept { return peers_.size() >= most_; } ///< `add` has to evict one
   /// Finds or adds a peer. Returns nullptr if the book is full of peers that are up or seeds.
   peer* add(std::string_view name, instant now);
@@ -154,36 +154,36 @@ public:
   /// Returns true if that node is known, and that it is at this address.
   bool knows(std::string_view name, const std::string& address) const;
   /// Returns the peer at that address, preferably one with a name; nullptr if there is none.
-  const peer* at(const cluster::address&) const noexcept;
+  const peer* at(const rollcall::address&) const noexcept;
 
   /// The source of an address: another node named it, the peer itself named it, or the peer
   /// answered there.
   enum class proof : std::uint8_t { hearsay, told, reached };
   /// Notes that this address is the owner's. Unless it is hearsay, other peers lose the
   /// address, and peers without any address are forgotten. An address of a seed remains one.
-  void place_belongs(const cluster::address&, peer& owner, proof);
+  void place_belongs(const rollcall::address&, peer& owner, proof);
   /// Notes that this address is our own: it is not dialed until then. Peers lose the address,
   /// but that of a seed stays in the book.
-  void place_is_ours(const cluster::address&, instant until);
+  void place_is_ours(const rollcall::address&, instant until);
   /// Sets the addresses of all seeds. Other addresses are no longer those of a seed; nameless
   /// peers without an address of a seed are forgotten.
-  void seeds_are(const std::vector<cluster::address>& sorted);
+  void seeds_are(const std::vector<rollcall::address>& sorted);
   /// The peer has shut down. Forgets its addresses, each as soon as no seed names it, and the peer
   /// with the last one: another process may get the address. May invalidate the reference.
   void vacate(peer&);
-  bool is_vacated(const cluster::address&) const noexcept;
+  bool is_vacated(const rollcall::address&) const noexcept;
   void erase(peer_key);
 
   /// Returns the numeric address for the next attempt; the addresses take turns. Returns
   /// nullopt if no name is looked up yet, or all known addresses are our own.
-  std::optional<cluster::address> target(const peer&, instant now) const;
+  std::optional<rollcall::address> target(const peer&, instant now) const;
   /// Returns a host name of the peer that must be looked up; nullptr if there is none.
-  const cluster::address* name_of(const peer&) const noexcept;
+  const rollcall::address* name_of(const peer&) const noexcept;
 
   /// Returns true if the address was recently found to be our own.
-  bool is_ours(const cluster::address&, instant now) const;
+  bool is_ours(const rollcall::address&, instant now) const;
   /// Returns true if the address was our own when it last responded, however long ago.
-  bool was_ours(const cluster::address& x) const { return ours_.contains(x); }
+  bool was_ours(const rollcall::address& x) const { return ours_.contains(x); }
 
   static dial_class class_of(const peer&, instant now);
   using filter = std::function<bool(const peer&)>;
@@ -209,7 +209,7 @@ private:
   peer_key last_key_ = 0;
   std::map<peer_key, peer> peers_;
   std::map<std::string, peer_key, std::less<>> by_name_;
-  std::map<cluster::address, instant> ours_; ///< until when
+  std::map<rollcall::address, instant> ours_; ///< until when
 };
 
 } // namespace rollcall::cluster::mesh

@@ -204,8 +204,8 @@ void config_checker::start_verifying() {
     if (x.verify_at > ctx_.now || links_.at(channel).verify != 0) continue;
     const auto told = parse_address(ctx_.peer_on(channel).told_address);
     x.verify_at = instant::max();
-    if (told.problem) continue;
-    auto where = told.value;
+    if (!told) continue;
+    auto where = *told;
     if (!is_numeric(where.host)) {
       const auto& entry = ctx_.peers.names[where];
       if (entry.addresses.empty()) {

@@ -133,7 +133,8 @@ bool asks_for_json(const std::vector<std::string>& args, const std::vector<std::
 
 bool has_host_name(const std::vector<std::string>& seeds) {
   return std::any_of(seeds.begin(), seeds.end(), [](const std::string& x) {
-    return !cluster::is_numeric(cluster::parse_address(x).value.host);
+    const auto where = parse_address(x);
+    return !where || !is_numeric(where->host);
   });
 }
 

@@ -219,8 +219,7 @@ struct server::impl {
   }
 
   caf::error listen() {
-    const auto where =
-        cluster::parse_address(shared.options.http, cluster::port_zero::allowed).value;
+    const auto where = parse_address(shared.options.http, port_zero::allowed).value();
     const auto failed = [&](const error_code& error) {
       return make_error(errc::cannot_listen,
                         "--http " + shared.options.http + ": " + error.message()

@@ -6,15 +6,14 @@
 #include <string>
 
 using namespace rollcall;
-using namespace rollcall::cluster;
 
 TEST_CASE("a valid address is parsed, and printed in its canonical form") {
   auto check = [](std::string text, std::string host, std::uint16_t port, std::string again) {
     const auto x = parse_address(text);
     INFO(text);
-    CHECK(!x.problem);
-    CHECK(x.value == address{host, port});
-    CHECK(to_string(x.value) == again);
+    REQUIRE(x);
+    CHECK(*x == address{host, port});
+    CHECK(to_string(*x) == again);
   };
   check("127.0.0.1:4369", "127.0.0.1", 4369, "127.0.0.1:4369");
   check("LocalHost:1", "localhost", 1, "localhost:1");
@@ -32,18 +31,18 @@ TEST_CASE("an invalid address is refused, and the message names the expected for
         "[a]:80", "a b:1", "a/b:1", "a\n:1",  "é:1"}) {
     const auto x = parse_address(text);
     INFO(text);
-    CHECK(x.problem.code == errc::bad_address);
-    CHECK(x.problem.message.find("HOST:PORT") != std::string::npos);
-    CHECK(x.value.empty());
+    REQUIRE(!x);
+    CHECK(x.error().code == errc::bad_address);
+    CHECK(x.error().message.find("HOST:PORT") != std::string::npos);
   }
-  CHECK(parse_address("a:1, b:1").problem.message.find("one address only") != std::string::npos);
-  CHECK(parse_address(std::string(256, 'a') + ":1").problem.code == errc::bad_address);
-  CHECK(!parse_address(std::string(255, 'a') + ":1").problem);
+  CHECK(parse_address("a:1, b:1").error_or(problem{}).message.find("one address only") != std::string::npos);
+  CHECK(parse_address(std::string(256, 'a') + ":1").error_or(problem{}).code == errc::bad_address);
+  CHECK(parse_address(std::string(255, 'a') + ":1"));
 }
 
 TEST_CASE("the message about an invalid address names the part that is wrong") {
   const auto says = [](const char* text, const char* part) {
-    return parse_address(text).problem.message.find(part) != std::string::npos;
+    return parse_address(text).error_or(problem{}).message.find(part) != std::string::npos;
   };
   for (const char* text : {"4000", ":4000"})
     CHECK(says(text, "the host is missing; write HOST:PORT, as in 127.0.0.1:4000 "));
@@ -55,8 +54,8 @@ TEST_CASE("the message about an invalid address names the part that is wrong") {
 }
 
 TEST_CASE("port 0 is for listening only") {
-  CHECK(parse_address("127.0.0.1:0").problem.code == errc::bad_address);
-  CHECK(!parse_address("127.0.0.1:0", port_zero::allowed).problem);
+  CHECK(parse_address("127.0.0.1:0").error_or(problem{}).code == errc::bad_address);
+  CHECK(parse_address("127.0.0.1:0", port_zero::allowed));
 }
 
 TEST_CASE("only addresses of this host are loopback") {
@@ -83,7 +82,7 @@ TEST_CASE("wildcard addresses are recognised") {
 
 TEST_CASE("an IPv4 address may have leading zeros, as in stored settings") {
   for (const char* text : {"010.0.0.1:0080", "[010.0.0.1]:80"})
-    CHECK(parse_address(text).value == address{"010.0.0.1", 80});
+    CHECK(parse_address(text).value() == address{"010.0.0.1", 80});
   CHECK(is_numeric("010.0.0.1"));
   CHECK(is_loopback("127.000.000.001"));
   CHECK(is_any("000.0.00.0"));

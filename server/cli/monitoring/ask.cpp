@@ -44,19 +44,19 @@ constexpr const char* peers_usage =
 
 /// A node that listens everywhere is asked by way of loopback.
 std::string reachable(const std::string& text) {
-  auto where = cluster::parse_address(text);
-  if (where.problem || !cluster::is_any(where.value.host)) return text;
-  where.value.host = !where.value.host.contains(':') ? "127.0.0.1" : "::1";
-  return cluster::to_string(where.value);
+  auto where = parse_address(text);
+  if (!where || !is_any(where->host)) return text;
+  where->host = !where->host.contains(':') ? "127.0.0.1" : "::1";
+  return rollcall::to_string(*where);
 }
 
 /// Returns true, after it has printed why, if the value of `--health` is not an address.
 bool rejects_address(const std::string& command, const std::string& address) {
-  const auto wrong = cluster::parse_address(address).problem;
-  if (wrong)
+  const auto where = parse_address(address);
+  if (!where)
     fmt::print(stderr, "rollcall {0}: --health: {1} (see rollcall {0} --help)\n", command,
-               wrong.message);
-  return static_cast<bool>(wrong);
+               where.error().message);
+  return !where;
 }
 
 /// Returns the field in a form that is safe to print.

@@ -130,18 +130,18 @@ struct beast_server final : http_server {
   const std::string& address() const noexcept override { return bound; }
 
   std::string listen(const std::string& text) {
-    const auto where = cluster::parse_address(text, cluster::port_zero::allowed);
-    if (where.problem) return where.problem.message;
+    const auto where = parse_address(text, port_zero::allowed);
+    if (!where) return where.error().message;
     error_code error;
     tcp::resolver resolver(io);
-    const auto found = resolver.resolve(where.value.host, std::to_string(where.value.port),
-                                        tcp::resolver::passive, error);
+    const auto found =
+        resolver.resolve(where->host, std::to_string(where->port), tcp::resolver::passive, error);
     if (!error) error = port.listen(found.begin()->endpoint());
     if (error) return error.message() + ": choose another address or port";
     tcp::endpoint real;
     auto size = static_cast<socklen_t>(real.capacity());
     ::getsockname(port.acceptor.native_handle(), real.data(), &size);
-    bound = cluster::to_string({real.address().to_string(), real.port()});
+    bound = rollcall::to_string({real.address().to_string(), real.port()});
     std::random_device random;
     name = socket_prefix(::geteuid()) + fmt::format("{:08x}{:08x}", random(), random());
     error = local.listen(abstract_endpoint(name));
@@ -298,13 +298,13 @@ std::unique_ptr<http_server> serve_http(const std::string& address, http_server:
 }
 
 http_result http_get(const std::string& address, const std::string& target) {
-  const auto where = cluster::parse_address(address);
-  if (where.problem) return {0, where.problem.message};
+  const auto where = parse_address(address);
+  if (!where) return {0, where.error().message};
   asio::io_context io;
   tcp::resolver resolver(io);
   error_code error;
   std::vector<any_protocol::endpoint> endpoints;
-  for (const auto& x : resolver.resolve(where.value.host, std::to_string(where.value.port), error))
+  for (const auto& x : resolver.resolve(where->host, std::to_string(where->port), error))
     endpoints.emplace_back(x.endpoint());
   if (error) return {0, error.message()};
   return exchange_with(endpoints, address, target, nullptr);

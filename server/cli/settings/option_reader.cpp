@@ -104,9 +104,8 @@ private:
     if (form == option_form::any) return {};
     if (form == option_form::not_empty) return text.empty() ? "must not be empty" : "";
     if (text.contains("://")) return "must be HOST:PORT, without a scheme";
-    const auto zero = form == option_form::listen_address ? cluster::port_zero::allowed
-                                                          : cluster::port_zero::refused;
-    return cluster::parse_address(text, zero).problem.message;
+    const auto zero = form == option_form::listen_address ? port_zero::allowed : port_zero::refused;
+    return parse_address(text, zero).error_or(problem{}).message;
   }
 };
 

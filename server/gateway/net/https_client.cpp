@@ -153,7 +153,7 @@ private:
     const auto* host = url_.host.c_str();
     SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
     const bool named =
-        cluster::is_numeric(url_.host)
+        is_numeric(url_.host)
             ? X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1
             : SSL_set1_host(ssl, host) == 1 && SSL_set_tlsext_host_name(ssl, url_.host.data()) == 1;
     if (!named) return fail("TLS does not accept this host name: check the URL", false);

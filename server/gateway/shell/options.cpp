@@ -69,11 +69,11 @@ std::string check_access_values(const gateway_options& o) {
 
 problem validate(const gateway_options& o) {
   const auto bad = [](std::string text) { return problem{errc::bad_option, std::move(text)}; };
-  const auto parsed = cluster::parse_address(o.http, cluster::port_zero::allowed);
-  if (parsed.problem) return parsed.problem;
+  const auto parsed = parse_address(o.http, port_zero::allowed);
+  if (!parsed) return parsed.error();
   if (o.http_cert.empty() != o.http_key.empty())
     return bad("--http-cert and --http-key go together: give both or none");
-  const bool is_local = cluster::is_loopback(parsed.value.host);
+  const bool is_local = is_loopback(parsed->host);
   if (!is_local && o.http_cert.empty() && !o.insecure_http)
     return {errc::not_loopback,
             "plain HTTP is for loopback only: give --http-cert and --http-key, let a proxy do "

@@ -35,7 +35,7 @@ std::uint64_t read_big_endian(std::string_view x) {
 }
 
 int connect_to(const std::string& to, bool small_buffer) {
-  const auto where = parse_address(to).value;
+  const auto where = parse_address(to).value();
   sockaddr_in x{};
   x.sin_family = AF_INET;
   x.sin_port = htons(where.port);

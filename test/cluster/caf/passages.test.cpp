@@ -219,7 +219,7 @@ TEST_CASE("passages: bytes pass both ways, and the end of either side reaches th
   passages p{{}, nobody};
   mute_listener far;
   pair_of_sockets asker;
-  const auto made = p.open("a", "b", parse_address(far.address()).value);
+  const auto made = p.open("a", "b", parse_address(far.address()).value());
   REQUIRE(made.ticket.size() == ticket_size);
   REQUIRE(p.enter(asker.far.release(), made.ticket));
   const descriptor b{far.accept_for(60s)};
@@ -315,7 +315,7 @@ TEST_CASE("a go-between that is silent takes no more room than other connections
   how.refused = [](const gate_refusal&) {};
   gate entry{std::move(how)};
   REQUIRE_FALSE(entry.open("127.0.0.1", 0).problem);
-  const auto where = parse_address(silent.address()).value;
+  const auto where = parse_address(silent.address()).value();
   descriptor came[3];
   for (auto& x : came) {
     entry.fetch(where, std::string(ticket_size, 'x'));

@@ -16,7 +16,7 @@
 namespace rollcall::cluster::test {
 
 raw_tcp::raw_tcp(const std::string& to) {
-  const auto where = parse_address(to).value;
+  const auto where = parse_address(to).value();
   sockaddr_in x{};
   x.sin_family = AF_INET;
   x.sin_port = htons(where.port);

@@ -98,7 +98,7 @@ TEST_CASE("all threads of a dialer but one exit after a burst of dials") {
   dialer out{burst, 1};
   std::vector<descriptor> accepted;
   for (int i = 0; i < burst; ++i) {
-    out.ask(parse_address(listener.address()).value, std::make_shared<dial_how>(how),
+    out.ask(parse_address(listener.address()).value(), std::make_shared<dial_how>(how),
             [&token](const dialer::outcome&) {
               thread_local const auto held_until_exit = token;
               ++*held_until_exit;

@@ -64,7 +64,7 @@ TEST_CASE("a host that resolves to an address beyond loopback is not dialed with
 
 TEST_CASE("a dial succeeds if a node answers, and says why it failed otherwise") {
   node a{"a", {}};
-  auto where = parse_address(a.address()).value;
+  auto where = parse_address(a.address()).value();
   if (rollcall::test::knows_localhost()) where.host = "localhost";
   dial_how how;
   how.connect_timeout = how.greeting_timeout = 60s;
@@ -72,9 +72,9 @@ TEST_CASE("a dial succeeds if a node answers, and says why it failed otherwise")
   CHECK(dial(where, how).connection != nullptr);
   mute_listener place;
   how.greeting_timeout = 100ms;
-  CHECK(dial(parse_address(place.address()).value, how).why.message.find("does not answer like")
+  CHECK(dial(parse_address(place.address()).value(), how).why.message.find("does not answer like")
         != std::string::npos);
-  const auto gone = dial(parse_address(place.close()).value, how);
+  const auto gone = dial(parse_address(place.close()).value(), how);
   CHECK(gone.connection == nullptr);
   CHECK(gone.why.message.find("cannot connect") != std::string::npos);
   how.loopback_only = false;
@@ -97,14 +97,14 @@ TEST_CASE("closing the dialer cancels its dials, and no callback runs after it")
 TEST_CASE("go-betweens that do not answer do not delay direct dials") {
   mute_listener silent;
   mute_listener gone;
-  const auto nobody = parse_address(gone.close()).value;
+  const auto nobody = parse_address(gone.close()).value();
   std::promise<void> answered;
   dialer pool{1, 1, 1};
   auto passage = std::make_shared<dial_how>();
   passage->ticket = std::string(ticket_size, 'x');
   passage->greeting_timeout = 24h;
   for (int i = 0; i < 3; ++i)
-    pool.ask(parse_address(silent.address()).value, passage, [](const dialer::outcome&) {});
+    pool.ask(parse_address(silent.address()).value(), passage, [](const dialer::outcome&) {});
   pool.ask(nobody, std::make_shared<dial_how>(),
            [&](const dialer::outcome&) { answered.set_value(); });
   CHECK(answered.get_future().wait_for(60s) == std::future_status::ready);
@@ -114,7 +114,7 @@ TEST_CASE("a node does not link to itself if it is its own seed, under any of it
           rollcall::test::needs_localhost()) {
   mute_listener place;
   const auto address = place.close();
-  const auto port = parse_address(address).value.port;
+  const auto port = parse_address(address).value().port;
   node a{"a", {address, "localhost:" + std::to_string(port)}, [&](endpoint_config& c) {
            c.listen = address;
          }};
@@ -160,7 +160,7 @@ TEST_CASE("messages from a process without a link are counted and change nothing
   REQUIRE(b.wait_links({"a"}));
   {
     node stranger{"s", {}};
-    const auto where = parse_address(a.address()).value;
+    const auto where = parse_address(a.address()).value();
     dial_how how;
     how.ours = {compat::caf_release(), to_string(stranger.system().node()), "s", {1, 1},
                 basp_version()};

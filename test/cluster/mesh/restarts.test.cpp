@@ -45,7 +45,7 @@ TEST_CASE("a node that is killed and starts again is lost once, also if it has m
 TEST_CASE("a lost peer is looked for where it was reached, however many addresses others name") {
   peer_book book{{100ms, 1s}, 10};
   auto& x = *book.add("b", 0ms);
-  const cluster::address there{"127.0.0.1", 1};
+  const rollcall::address there{"127.0.0.1", 1};
   book.place_belongs(there, x, peer_book::proof::reached);
   for (std::uint16_t port = 2; port < 20; ++port) {
     book.place_belongs({"127.0.0.1", port}, x, peer_book::proof::hearsay);

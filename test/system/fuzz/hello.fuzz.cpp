@@ -74,16 +74,16 @@ void packet_of(std::string_view bytes) {
 void address_of(std::string_view text) {
   for (auto zero : {port_zero::refused, port_zero::allowed}) {
     const auto a = parse_address(text, zero);
-    if (a.problem) {
-      must(!a.problem.message.empty() && is_printable(a.problem.message),
+    if (!a) {
+      must(a.message.empty() && is_printable(a.error().message),
            "address: an error message has one line");
       continue;
     }
-    must(zero == port_zero::allowed || a.value.port != 0, "address: port");
-    const auto again = parse_address(to_string(a.value), zero);
-    must(!again.problem && again.value == a.value, "address: the same after a round trip");
-    is_loopback(a.value.host);
-    is_any(a.value.host);
+    must(zero == port_zero::allowed || a->port != 0, "address: port");
+    const auto again = parse_address(to_string(*a), zero);
+    must(again && *again == *a, "address: the same after a round trip");
+    is_loopback(a->host);
+    is_any(a->host);
   }
 }
 
