@@ -22,7 +22,7 @@ class Rollcall(ConanFile):  # type: ignore[misc]  # Conan has no type annotation
     options = {"shared": [True, False]}
     default_options = {"shared": False}
     exports_sources = ("CMakeLists.txt", "LICENSE", "cmake/*", "include/*", "base/*", "crdt/*", "cluster/*",
-                       "actors/*", "sim/*")
+                       "actors/*", "host/*", "sim/*")
     test_package_folder = "test/compat/install/conan"
 
     def set_version(self) -> None:

@@ -14,7 +14,7 @@ ROOT = Path(__file__).resolve().parent.parent
 # It also gets the unit tests of its directory and of those above it.
 SUITES = {
     "include/": "actors base net virtual",
-    "include/rollcall/gateway": "gateway gateway_sockets gateway_admission gateway_handlers",
+    "server/include/": "gateway gateway_sockets gateway_admission gateway_handlers",
     "base/": "base actors",
     "crdt/": "crdt simulation upstream regression",
     "cluster/wire/": "cluster simulation",
@@ -23,11 +23,12 @@ SUITES = {
     "cluster/runtime/": "actors net virtual schedules",
     "cluster/caf/": "net actors virtual virtual_runs",
     "actors/": "actors upstream_actors virtual virtual_runs schedules idle_queries",
+    "host/": "actors gateway_sockets process",
     "server/json/": "json",
     "server/gateway/": "gateway gateway_sockets gateway_sim gateway_channels",
     "server/gateway/api/": "gateway_http gateway_rest gateway_access gateway_backend gateway_changes gateway_leases",
     "server/gateway/auth/": "gateway_access gateway_permissions gateway_rights gateway_providers gateway_senders "
-                          "gateway_settings",
+                            "gateway_settings",
     "server/gateway/channels/": "gateway_admission gateway_event_names gateway_other_clients",
     "server/gateway/events/": "gateway_delivery gateway_backend gateway_handlers gateway_senders",
     "server/gateway/follow/": "gateway_changes",
@@ -52,6 +53,7 @@ SUITES = {
     "test/sim/mesh/": "cluster",
     "server/faults/": "faults faults_tls faults_namespaces faults_detection",
     "test/compat/replay/": "conformance conformance_replay",
+    "test/sim/scenarios/": "simulation",
     "test/sim/program/": "simulation_same_deadline simulation_leaves_in_pieces simulation_keys",
     "examples/live_room/": "gateway_live_room",
     "docs/web/": "gateway_recipes",
@@ -120,14 +122,16 @@ class Build:
         return {x for suite in suites for x in self.required[suite]}
 
     def suites_for(self, file: Path) -> list[str]:
-        if listed := listed_suites(file):
-            mirrored = [x for directory in file.parents for x in self.units_in.get("test" / directory, [])]
-            return [x for x in dict.fromkeys(listed + mirrored) if x in self.words]
         if own := [suite for suite, files in self.unit_tests.items() if file in files]:
             return own
+        if listed := listed_suites(file):
+            project = Path("server" if file.parts[0] == "server" else "")
+            mirrors = (project / "test" / x for x in file.relative_to(project).parents)
+            mirrored = [x for directory in mirrors for x in self.units_in.get(directory, [])]
+            return [x for x in dict.fromkeys(listed + mirrored) if x in self.words]
         targets, names = self.targets_with(file), {file.name, str(ROOT / file), str(ROOT / file.parent)}
         users = [x for x, words in self.words.items() if targets & self.required[x] or names & words]
-        if users or file.parts[0] == "bench":
+        if users or "bench" in file.parts:
             return users
         # A harness that no command names serves the suites of the nearest directory that has any.
         for directory in file.parents:

@@ -17,7 +17,8 @@ from tables import with_column_names, with_option_anchors
 
 HERE, BUILD = Path("script/site"), Path("build/docs")
 SOURCE, SITE = BUILD / "source", BUILD / "html"
-INDEX, HEADERS = Path("docs/README.md"), Path("include/rollcall")
+INDEX = Path("docs/README.md")
+HEADERS = {x.name: x for project in (".", "server") for x in Path(project, "include/rollcall").glob("*.hpp")}
 OPTIONS = "docs/reference/options.html"
 IMAGES = (".png", ".svg")
 # Code comes first, so that nothing in it is taken for a link.
@@ -40,6 +41,8 @@ def markdown_of(file: Path) -> str:
             return f"# {file}\n\n" + "".join(f"- [{x.name}]({x.name})\n" for x in sorted(file.iterdir()) if x.is_file())
         return f"# {file}\n\n```{file.suffix[1:]}\n{file.read_text(encoding='utf-8')}```\n"
     text = re.sub(r"(?m)^<!--.*-->$", "", page_of(file).read_text(encoding="utf-8"))
+    if not Path("server").exists():  # The library can be used without it.
+        text = re.sub(r"\[([^]]*)\]\((?:\.\./)*server/[^)]*\)", r"\1", text)
     # Unlike GitHub, MkDocs needs an empty line between a heading or a sentence and its table or list.
     return re.sub(r"(?m)^(#+ .*\n|\w.*:\n)(?=[|-] )", r"\1\n", text)
 
@@ -103,7 +106,7 @@ def broken_anchors() -> Iterator[str]:
 
 
 def main(url: str) -> None:
-    generated = {HEADERS / name: text for name, text in header_pages(BUILD / "xml").items()}
+    generated = {HEADERS[name]: text for name, text in header_pages(BUILD / "xml").items()}
     parts = contents() | {"C++ headers": {x.name: x for x in generated}}
     listed = {file for part in parts.values() for file in part.values()}
     if missing := sorted(map(str, set(INDEX.parent.rglob("*.md")) - listed)):

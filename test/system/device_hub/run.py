@@ -23,7 +23,7 @@ from pathlib import Path
 from socket import SO_LINGER, SOL_SOCKET
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).parent.parent / "process"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from nodes import free_port  # noqa: E402
 
 PATIENCE_S = 90

@@ -104,7 +104,7 @@ def main() -> int:
     page = (root / "docs/reference/api.md").read_text(encoding="utf-8")
     spans = " ".join(re.findall(r"`([^`\n]+)`", page))
     named = set(re.findall(r"\w+\.hpp", spans)) | set(re.findall(r"\w+", spans))
-    headers = sorted((root / "include/rollcall").glob("*.hpp"))
+    headers = sorted([*root.glob("include/rollcall/*.hpp"), *root.glob("server/include/rollcall/*.hpp")])
     wanted = sorted(set(offered(headers)))
     names = {name for _, name in wanted}
     faults = [f"{name} of {header} is missing" for header, name in wanted if name not in named]

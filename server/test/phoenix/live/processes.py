@@ -12,7 +12,7 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "system/process"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "test/support"))
 import nodes  # noqa: E402
 from proxy import Proxy, spawn  # noqa: E402
 
