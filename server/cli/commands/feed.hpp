@@ -14,12 +14,12 @@
 // Threads: callbacks in a thread for callbacks, all other functions in the session.
 #pragma once
 
-#include "actors/subscriptions/roster_reads.hpp"
-#include "actors/subscriptions/roster_table.hpp"
-#include "rollcall/subscription.hpp"
-#include "rollcall/tracker.hpp"
+#include "actors/service/roster_reads.hpp"
+#include "actors/service/roster_table.hpp"
 #include "cli/commands/arguments.hpp"
 #include "cli/output/line_output.hpp"
+#include "rollcall/subscription.hpp"
+#include "rollcall/tracker.hpp"
 
 #include <chrono>
 #include <condition_variable>

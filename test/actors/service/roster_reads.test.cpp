@@ -1,4 +1,4 @@
-#include "actors/subscriptions/roster_reads.hpp"
+#include "actors/service/roster_reads.hpp"
 
 #include "test/support/fixture.hpp"
 

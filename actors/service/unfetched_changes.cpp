@@ -1,4 +1,4 @@
-#include "actors/subscriptions/unfetched_changes.hpp"
+#include "actors/service/unfetched_changes.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -1,4 +1,4 @@
-#include "actors/subscriptions/roster_table.hpp"
+#include "actors/service/roster_table.hpp"
 
 #include "crdt/table/presence_table.hpp"
 #include "test/crdt/glibc_heap.hpp"

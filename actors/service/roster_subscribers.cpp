@@ -1,4 +1,4 @@
-#include "actors/subscriptions/roster_subscribers.hpp"
+#include "actors/service/roster_subscribers.hpp"
 
 #include <utility>
 
