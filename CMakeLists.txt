@@ -2,17 +2,8 @@ cmake_minimum_required(VERSION 4.4)
 project(rollcall VERSION 1.0.0 LANGUAGES CXX
         DESCRIPTION "Distributed presence tracking for the C++ Actor Framework")
 
-if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
-   OR (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22))
-  message(FATAL_ERROR "rollcall needs GCC 16 or Clang 22, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}: "
-                      "set CXX to a newer compiler, and configure again with --fresh")
-endif()
-
-# These settings are for this project alone: a parent that adds it as a subdirectory keeps its own
-# build type, standard, flags and output folders.
-if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
-  set(CMAKE_BUILD_TYPE Release CACHE STRING "" FORCE)
-endif()
+list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
+include(rollcall_settings)
 option(BUILD_SHARED_LIBS "rollcall::rollcall is the shared library" OFF)
 option(ROLLCALL_BOTH_LIBRARIES "build and install the static and the shared library"
        ${PROJECT_IS_TOP_LEVEL})
@@ -22,29 +13,8 @@ option(ROLLCALL_BUILD_SIMULATION "build and install the simulation (std only), f
        ${PROJECT_IS_TOP_LEVEL})
 option(ROLLCALL_WITH_CAF "build what needs CAF (off: crdt, gossip and their tests only)" ON)
 option(ROLLCALL_PORTABLE "use only POSIX calls on Linux, as on other systems (base/platform.cpp)" OFF)
-option(ROLLCALL_WERROR "warnings are errors" OFF)
 option(ROLLCALL_FUZZ "build the fuzz targets for libFuzzer (clang)" OFF)
 set(ROLLCALL_FIRST_TYPE_ID "" CACHE STRING "first of rollcall's CAF type ids (include/rollcall/detail/caf_compat.hpp)")
-set(ROLLCALL_SANITIZE "" CACHE STRING "address,undefined or thread")
-
-# The sources need C++23. The installed headers need only C++20, so that a program can keep its standard.
-if(NOT CMAKE_CXX_STANDARD MATCHES "^2[3-9]$")
-  set(CMAKE_CXX_STANDARD 23)
-endif()
-set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # There are none, and a scan rules out unity builds.
-set(CMAKE_CXX_STANDARD_REQUIRED ON)
-set(CMAKE_CXX_EXTENSIONS OFF)
-set(CMAKE_POSITION_INDEPENDENT_CODE ON)
-if(PROJECT_IS_TOP_LEVEL)
-  set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-  set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-  if(NOT DEFINED CMAKE_INSTALL_RPATH_USE_LINK_PATH)
-    set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON) # installed programs find a CAF outside the system's directories
-  endif()
-endif()
-list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
-include(GNUInstallDirs)
-include(rollcall_target)
 
 # script/bootstrap unpacks Boost there if it can not install it. Its archives are linked, since the
 # system does not find its shared libraries.
@@ -58,10 +28,9 @@ include(rollcall_dependencies) # also has the options for the gateway, tools, te
 
 # An assertion or a sanitizer would detect a canary before the simulation can, so builds with either
 # have no canaries.
-if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR ROLLCALL_SANITIZE)
-  set(with_canaries OFF)
-else()
-  set(with_canaries ${ROLLCALL_BUILD_TOOLS})
+set(with_canaries OFF)
+if((ROLLCALL_BUILD_TOOLS OR ROLLCALL_BUILD_TESTS) AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT ROLLCALL_SANITIZE)
+  set(with_canaries ON)
 endif()
 option(ROLLCALL_CANARIES "build the libraries with bugs, too, for rollcall_sim --canaries" ${with_canaries})
 if(ROLLCALL_CANARIES STREQUAL "IGNORE")
@@ -79,32 +48,29 @@ if(ROLLCALL_PORTABLE)
 endif()
 add_subdirectory(crdt)
 add_subdirectory(cluster)
+add_subdirectory(host)
 if(ROLLCALL_WITH_CAF)
   include(rollcall_library)
   add_subdirectory(sim/cluster)
 endif()
-include_directories(apps) # for all that is built on the library
 if(ROLLCALL_BUILD_SIMULATION OR ROLLCALL_BUILD_TOOLS OR ROLLCALL_BUILD_TESTS)
   add_subdirectory(sim)
+endif()
+if(ROLLCALL_BUILD_TESTS)
+  enable_testing()
+endif()
+if(ROLLCALL_BUILD_TOOLS OR ROLLCALL_BUILD_TESTS) # rollcall_sim and rollcall_replay are both programs and tests
+  add_subdirectory(test/support)
+  add_subdirectory(test/sim)
+  add_subdirectory(test/compat/replay)
   if(ROLLCALL_CANARIES)
     add_subdirectory(test/tree/canaries canaries)
   endif()
 endif()
-if(ROLLCALL_BUILD_TOOLS OR ROLLCALL_BUILD_TESTS OR ROLLCALL_BUILD_GATEWAY)
-  add_subdirectory(server/json)
-endif()
-if((ROLLCALL_BUILD_TOOLS OR ROLLCALL_BUILD_GATEWAY) AND ROLLCALL_WITH_CAF)
-  add_subdirectory(server/gateway)
-endif()
-if(ROLLCALL_BUILD_TOOLS)
-  add_subdirectory(server/phoenix)
-  if(ROLLCALL_WITH_CAF)
-    add_subdirectory(server/cli)
-  endif()
-  add_subdirectory(tools)
+if(has_server AND (ROLLCALL_BUILD_TOOLS OR ROLLCALL_BUILD_GATEWAY))
+  add_subdirectory(server)
 endif()
 if(ROLLCALL_BUILD_TESTS)
-  enable_testing()
   add_subdirectory(test)
 endif()
 if(ROLLCALL_BUILD_BENCH)

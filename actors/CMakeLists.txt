@@ -1,7 +1,7 @@
-# The CAF actors around the pure machines; connections are in cluster/caf. Programs and tests of
-# this project link this target and reach all layers. Users link rollcall::rollcall
+# The CAF actors around the pure machines; connections are in cluster/caf. The library's tests
+# link this target and reach all layers. Users and the server link rollcall::rollcall
 # (cmake/rollcall_library.cmake), with the same objects.
-rollcall_sources(sources */*.cpp shard/routing/*.cpp)
+rollcall_sources(sources */*.cpp shard/routing/*.cpp ${PROJECT_SOURCE_DIR}/host/*.cpp)
 add_library(rollcall_actors STATIC ${sources})
 target_link_libraries(rollcall_actors PUBLIC rollcall_gossip rollcall_caf fmt::fmt)
 rollcall_target(rollcall_actors)

@@ -6,7 +6,7 @@ include(CMakePackageConfigHelpers)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/rollcall)
 set(kinds ${rollcall_kinds})
 list(TRANSFORM kinds PREPEND rollcall_)
-install(TARGETS ${kinds} rollcall_testing EXPORT rollcall-targets
+install(TARGETS ${kinds} rollcall_testing rollcall_host EXPORT rollcall-targets
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development
         LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT runtime
                 NAMELINK_COMPONENT development)
@@ -24,6 +24,7 @@ write_basic_package_version_file(${PROJECT_BINARY_DIR}/rollcall-config-version.c
 install(FILES ${PROJECT_BINARY_DIR}/rollcall-config.cmake
               ${PROJECT_BINARY_DIR}/rollcall-config-version.cmake
               ${CMAKE_CURRENT_LIST_DIR}/FindCAF.cmake ${CMAKE_CURRENT_LIST_DIR}/caf_statics.map
+              ${CMAKE_CURRENT_LIST_DIR}/rollcall_settings.cmake ${CMAKE_CURRENT_LIST_DIR}/rollcall_target.cmake
         DESTINATION ${package_dir} COMPONENT development)
 
 # With relative directories, the installation can be moved. An absolute one replaces the prefix in APPEND.
@@ -67,35 +68,39 @@ configure_file(${CMAKE_CURRENT_LIST_DIR}/rollcall.pc.in ${PROJECT_BINARY_DIR}/ro
 install(FILES ${PROJECT_BINARY_DIR}/rollcall.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
         COMPONENT development)
 
+# The component host.
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/base ${PROJECT_SOURCE_DIR}/host
+        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/rollcall-host COMPONENT development FILES_MATCHING PATTERN "*.hpp")
+
 # An optional component: find_package(rollcall COMPONENTS simulation), and link
-# rollcall::simulation. It needs headers of the pure layers, so these are installed, too, in a
-# folder that only this component uses.
+# rollcall::simulation. The headers of the pure layers that its own ones reach are installed, too,
+# in a folder that only this component uses.
 if(TARGET rollcall_simulation)
   install(TARGETS rollcall_simulation EXPORT rollcall-simulation-targets
           ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development)
   install(EXPORT rollcall-simulation-targets NAMESPACE rollcall:: DESTINATION ${package_dir}
           COMPONENT development)
   set(simulation_dir ${CMAKE_INSTALL_INCLUDEDIR}/rollcall-simulation)
-  foreach(layer base crdt crdt/table cluster/wire cluster/gossip sim)
-    file(GLOB headers ${PROJECT_SOURCE_DIR}/${layer}/*.hpp)
-    install(FILES ${headers} DESTINATION ${simulation_dir}/${layer} COMPONENT development)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/sim/include/rollcall DESTINATION ${simulation_dir} COMPONENT development)
+  file(GLOB pending RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/sim/include/rollcall/*.hpp)
+  set(reached)
+  while(pending)
+    list(POP_FRONT pending header)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header})
+    file(STRINGS ${PROJECT_SOURCE_DIR}/${header} includes REGEX "^#include \"(sim|cluster|crdt)/")
+    list(TRANSFORM includes REPLACE "^[^\"]*\"([^\"]*)\".*" "\\1")
+    list(REMOVE_ITEM includes ${reached})
+    list(APPEND reached ${includes})
+    list(APPEND pending ${includes})
+  endwhile()
+  foreach(header IN LISTS reached)
+    cmake_path(GET header PARENT_PATH layer)
+    install(FILES ${PROJECT_SOURCE_DIR}/${header} DESTINATION ${simulation_dir}/${layer} COMPONENT development)
   endforeach()
-  install(FILES ${PROJECT_SOURCE_DIR}/sim/include/rollcall/simulation.hpp
-                ${PROJECT_SOURCE_DIR}/sim/include/rollcall/simulation_handler.hpp
-          DESTINATION ${simulation_dir}/rollcall COMPONENT development)
 endif()
 
-# An optional component, for programs with a gateway of their own: it alone needs Boost and
-# prometheus-cpp.
-if(TARGET rollcall_gateway_component)
-  install(TARGETS rollcall_gateway_component EXPORT rollcall-gateway-targets
-          ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT gateway)
-  install(EXPORT rollcall-gateway-targets NAMESPACE rollcall:: DESTINATION ${package_dir}
-          COMPONENT gateway)
-endif()
-
-foreach(program rollcall_program rollcall_sim rollcall_replay)
-  if(TARGET ${program})
+foreach(program rollcall_sim rollcall_replay)
+  if(ROLLCALL_BUILD_TOOLS AND TARGET ${program})
     install(TARGETS ${program} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)
   endif()
 endforeach()

@@ -49,6 +49,9 @@ endif()
 foreach(kind IN LISTS rollcall_kinds)
   rollcall_library(${kind})
 endforeach()
+if(ROLLCALL_BUILD_TOOLS AND NOT TARGET rollcall_static) # for the programs, and not installed
+  rollcall_library(static)
+endif()
 # The version script needs a GNU linker, and spells names as libstdc++ does. On other systems the shared
 # library exports all names.
 if(TARGET rollcall_shared AND CMAKE_SYSTEM_NAME STREQUAL "Linux")

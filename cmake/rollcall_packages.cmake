@@ -10,6 +10,7 @@ set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_COMPONENTS_ALL runtime development tools)
 if(TARGET rollcall_gateway_component)
+  get_directory_property(rollcall_boost DIRECTORY server/gateway DEFINITION boost_series)
   list(APPEND CPACK_COMPONENTS_ALL gateway)
 endif()
 set(CPACK_DEB_COMPONENT_INSTALL ON)
@@ -45,6 +46,8 @@ set(CPACK_DEBIAN_GATEWAY_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_GATEWAY_PACKAGE_SHLIBDEPS OFF)
 set(CPACK_DEBIAN_GATEWAY_PACKAGE_DEPENDS
     "librollcall-dev (= ${PROJECT_VERSION}), libboost-json${rollcall_boost}-dev")
+# Up to 1.0.0, that package had the gateway's headers.
+set(CPACK_DEBIAN_GATEWAY_PACKAGE_REPLACES "librollcall-dev (<= 1.0.0)")
 set(CPACK_DEBIAN_TOOLS_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS "openssl, ca-certificates")
 

@@ -7,18 +7,6 @@ target_link_libraries(rollcall_sim_lib PUBLIC rollcall_gossip)
 rollcall_target(rollcall_sim_lib)
 rollcall_together(rollcall_sim_lib)
 
-# The random runs of the mesh. Its tests and rollcall_sim link them with the mesh or with its copy that has
-# bugs.
-set(mesh ${CMAKE_CURRENT_LIST_DIR}/mesh)
-add_library(rollcall_mesh_storms OBJECT ${mesh}/cut_storms.cpp ${mesh}/name_storms.cpp
-                                        ${mesh}/narrow_paths.cpp ${mesh}/wide_area.cpp
-                                        ${mesh}/installations.cpp ${mesh}/slow_nodes.cpp
-                                        ${mesh}/world.cpp)
-target_link_libraries(rollcall_mesh_storms PRIVATE rollcall_mesh)
-target_compile_options(rollcall_mesh_storms PRIVATE $<$<CONFIG:Release>:-O1>) # as the tests
-rollcall_target(rollcall_mesh_storms)
-rollcall_together(rollcall_mesh_storms)
-
 # The installed library: the simulation and the layers below it, in one archive.
 add_library(rollcall_simulation STATIC $<TARGET_OBJECTS:rollcall_sim_lib>)
 foreach(part gossip wire crdt table base)
@@ -33,5 +21,6 @@ target_include_directories(
                              $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/generated>
                              $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>
                              $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/rollcall-simulation>
+                             $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/rollcall-host>
                              $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_link_libraries(rollcall_simulation PUBLIC Threads::Threads)

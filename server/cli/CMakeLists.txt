@@ -1,14 +1,9 @@
 # `rollcall`: node, gateway, bridge and demo. All but main.cpp is a library, so that tests and
 # fuzzers can use the parts.
-find_package(Boost 1.81 REQUIRED COMPONENTS program_options OPTIONAL_COMPONENTS json)
-
 rollcall_sources(sources *.cpp commands/*.cpp demo/*.cpp monitoring/*.cpp output/*.cpp process/*.cpp settings/*.cpp)
 list(FILTER sources EXCLUDE REGEX "/(demo_)?main\\.cpp$")
 add_library(rollcall_tool STATIC ${sources})
-target_link_libraries(rollcall_tool PUBLIC rollcall_actors rollcall_json rollcall_gateway_protocol Boost::headers fmt::fmt Threads::Threads
-                                           $<TARGET_NAME_IF_EXISTS:Boost::json>
-                                    PRIVATE Boost::program_options)
-target_include_directories(rollcall_tool PUBLIC ${PROJECT_SOURCE_DIR})
+target_link_libraries(rollcall_tool PUBLIC rollcall_gateway_protocol ${library} PRIVATE Boost::program_options)
 rollcall_target(rollcall_tool)
 rollcall_together(rollcall_tool)
 
@@ -20,7 +15,7 @@ add_executable(rollcall_demo ${sources} demo_main.cpp)
 if(NOT ROLLCALL_BUILD_TESTS)
   set_target_properties(rollcall_demo PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()
-target_link_libraries(rollcall_demo PRIVATE rollcall_actors rollcall_json Boost::program_options)
+target_link_libraries(rollcall_demo PRIVATE rollcall_json ${library} Boost::program_options)
 rollcall_target(rollcall_demo)
 rollcall_together(rollcall_demo)
 rollcall_unoptimized(rollcall_demo)

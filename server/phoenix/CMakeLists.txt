@@ -4,11 +4,11 @@
 set(pure bridge.cpp bridge_peers.cpp counters.cpp election.cpp message_read.cpp message_write.cpp meta_terms.cpp
          own_slice.cpp pg_scope.cpp remote_calls.cpp remote_slice.cpp term.cpp term_decode.cpp term_encode.cpp)
 add_library(rollcall_phoenix_protocol STATIC ${pure})
-target_link_libraries(rollcall_phoenix_protocol PUBLIC rollcall_base)
+target_link_libraries(rollcall_phoenix_protocol PUBLIC rollcall_server)
 rollcall_target(rollcall_phoenix_protocol)
 rollcall_together(rollcall_phoenix_protocol ALONE term_encode.cpp)
 
-if(NOT ROLLCALL_WITH_CAF)
+if(NOT with_caf)
   return()
 endif()
 file(GLOB erlang_folders /usr/lib/erlang/usr /usr/local/lib/erlang/usr
@@ -26,8 +26,6 @@ endforeach()
 add_library(rollcall_phoenix STATIC ${sources})
 target_include_directories(rollcall_phoenix SYSTEM PRIVATE ${EI_INCLUDE_DIR})
 target_compile_definitions(rollcall_phoenix PRIVATE _REENTRANT)
-target_link_libraries(rollcall_phoenix PUBLIC rollcall_phoenix_protocol rollcall_actors
-                                              Threads::Threads
-                                       PRIVATE ${EI_LIBRARY})
+target_link_libraries(rollcall_phoenix PUBLIC rollcall_phoenix_protocol ${library} PRIVATE ${EI_LIBRARY})
 rollcall_target(rollcall_phoenix)
 rollcall_together(rollcall_phoenix)

@@ -1,5 +1,4 @@
 # rollcall_cluster_bench: real `rollcall node` processes on loopback.
-find_package(Boost 1.74 REQUIRED COMPONENTS program_options)
 add_compile_options($<$<CONFIG:Release>:-O1>) # it waits for other processes most of the time
 rollcall_sources(sources *.cpp)
 add_executable(rollcall_cluster_bench ${sources})

@@ -63,8 +63,6 @@ int hunt_gateway_canaries(const gateway_arguments& a) {
   return exit_code;
 }
 
-} // namespace
-
 int run_command(int argc, char** argv) {
   gateway_arguments a;
   for (int i = 1; i < argc; ++i) {
@@ -103,4 +101,8 @@ int run_command(int argc, char** argv) {
   return failed == 0 ? 0 : 1;
 }
 
+} // namespace
+
 } // namespace rollcall::sim::gateways
+
+int main(int argc, char** argv) { return rollcall::sim::gateways::run_command(argc, argv); }

@@ -135,7 +135,4 @@ struct run_options {
 /// Returns the violated invariant and what happened; empty if the run has passed.
 std::string run(std::uint64_t seed, const run_options& = {});
 
-/// `rollcall_sim gateway ...`. `argv[0]` is "gateway". Returns the exit code.
-int run_command(int argc, char** argv);
-
 } // namespace rollcall::sim::gateways

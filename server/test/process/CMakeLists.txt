@@ -1,4 +1,4 @@
-# The harness of all tests with real processes. ../../CMakeLists.txt collects the tests themselves.
+# The harness of all tests with real processes. ../CMakeLists.txt collects the tests themselves.
 add_library(rollcall_process_harness STATIC harness.cpp)
 target_link_libraries(rollcall_process_harness PUBLIC rollcall_tool rollcall_relay rollcall_test_main)
 target_compile_definitions(rollcall_process_harness PUBLIC ROLLCALL_PROGRAM="$<TARGET_FILE:rollcall_program>")
@@ -6,7 +6,7 @@ add_dependencies(rollcall_process_harness rollcall_program)
 rollcall_target(rollcall_process_harness)
 
 # The program that script/demo builds. It rejects what it was built without.
-set(expect ${PROJECT_SOURCE_DIR}/test/support/expect)
+set(expect ${repository}/test/support/expect)
 add_test(NAME demo COMMAND ${expect} "all agree" $<TARGET_FILE:rollcall_demo> --pace 0)
 add_test(NAME demo_without_http
          COMMAND ${expect} "run script/demo --web.*no HTTP server" sh -c
@@ -17,17 +17,18 @@ set_tests_properties(demo demo_without_http PROPERTIES LABELS process TIMEOUT 30
 add_test(NAME on_call COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/on-call $<TARGET_FILE:rollcall_program>)
 if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND NOT ROLLCALL_PORTABLE)
   add_test(NAME other_user COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/other-user $<TARGET_FILE:rollcall_program>
-                                   ${PROJECT_SOURCE_DIR}/script/certs)
+                                   ${repository}/script/certs)
   set_tests_properties(other_user PROPERTIES LABELS process TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()
 # The image and the composition in packaging/container.
-add_test(NAME container COMMAND ${PROJECT_SOURCE_DIR}/packaging/container/try --short $<TARGET_FILE:rollcall_program>)
-set_tests_properties(on_call container PROPERTIES LABELS process TIMEOUT 600)
+add_test(NAME container COMMAND ${repository}/packaging/container/try --short $<TARGET_FILE:rollcall_program>)
+add_test(NAME reports COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reports $<TARGET_FILE:rollcall_program>)
+set_tests_properties(on_call reports container PROPERTIES LABELS process TIMEOUT 600)
 # The manifest for Kubernetes, with a renewed secret and a rolling update.
-add_test(NAME kubernetes COMMAND ${PROJECT_SOURCE_DIR}/packaging/container/try $<TARGET_FILE:rollcall_program>)
+add_test(NAME kubernetes COMMAND ${repository}/packaging/container/try $<TARGET_FILE:rollcall_program>)
 # The alert rules: against written series, against recordings of rollcall_faults, and against real
 # nodes and a real Prometheus.
-set(prometheus ${PROJECT_SOURCE_DIR}/packaging/prometheus)
+set(prometheus ${repository}/packaging/prometheus)
 add_test(NAME alert_rules COMMAND sh -c "command -v promtool >/dev/null || exec echo SKIPPED: no promtool
                                          exec promtool test rules rules.test.yml"
          WORKING_DIRECTORY ${prometheus})
@@ -38,7 +39,7 @@ set_tests_properties(alert_rules alerts_recorded PROPERTIES LABELS process TIMEO
 set_tests_properties(kubernetes alerts_staged turnover PROPERTIES LABELS "process;extended" TIMEOUT 600)
 set_tests_properties(container kubernetes alert_rules alerts_recorded alerts_staged
                      PROPERTIES SKIP_REGULAR_EXPRESSION "^SKIPPED")
-if(TARGET rollcall_faults AND NOT ROLLCALL_SANITIZE)
+if(NOT ROLLCALL_SANITIZE)
   # A node has no link for half a minute. These mostly wait.
   set(abandon --nodes 3 --cycles 1 --rate 20 --faults abandon --broadcast-period 300ms --down-period 10s
               --permdown-period 60s)
@@ -55,6 +56,10 @@ if(TARGET rollcall_faults AND NOT ROLLCALL_SANITIZE)
 endif()
 
 # The operator's pages of the manual agree with the program.
-add_test(NAME docs_operations COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pages $<TARGET_FILE:rollcall_program>)
-add_test(NAME docs_metrics COMMAND ${PROJECT_SOURCE_DIR}/script/metrics-page --check $<TARGET_FILE:rollcall_program>)
-set_tests_properties(docs_operations docs_metrics PROPERTIES LABELS docs TIMEOUT 600)
+add_test(NAME docs_metrics COMMAND ${repository}/script/metrics-page --check $<TARGET_FILE:rollcall_program>)
+add_test(NAME docs_ops COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ops-documented ${repository})
+set_tests_properties(docs_metrics docs_ops PROPERTIES LABELS docs TIMEOUT 600)
+if(TARGET rollcall_mesh) # It reads the library's sources.
+  add_test(NAME docs_operations COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pages $<TARGET_FILE:rollcall_program>)
+  set_tests_properties(docs_operations PROPERTIES LABELS docs TIMEOUT 600)
+endif()

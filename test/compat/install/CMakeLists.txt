@@ -127,6 +127,7 @@ set_tests_properties(reachable_headers PROPERTIES FIXTURES_REQUIRED installed LA
 if(TARGET rollcall_program AND TARGET rollcall_sim AND TARGET rollcall_replay)
   add_test(NAME installed_tools
            COMMAND sh -c [[for x in rollcall rollcall_sim rollcall_replay; do "$0/$x" --version | grep -F "$1" || exit; done
+                           "$0/rollcall_sim" gateway --seeds 1 || exit
                            rm -rf certs && "$0/rollcall-certs" certs a && test -s certs/a.pem]]
                    ${prefix}/${CMAKE_INSTALL_BINDIR} ${PROJECT_VERSION})
   set_tests_properties(installed_tools PROPERTIES FIXTURES_REQUIRED installed LABELS install)
@@ -156,9 +157,11 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # it reads a report of g++
 endif()
 
 # The systemd unit starts the program that was installed.
-add_test(NAME systemd_unit COMMAND grep -q "^ExecStart=${prefix}/${CMAKE_INSTALL_BINDIR}/rollcall "
-                                   ${prefix}/lib/systemd/system/rollcall.service)
-set_tests_properties(systemd_unit PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+if(TARGET rollcall_program)
+  add_test(NAME systemd_unit COMMAND grep -q "^ExecStart=${prefix}/${CMAKE_INSTALL_BINDIR}/rollcall "
+                                     ${prefix}/lib/systemd/system/rollcall.service)
+  set_tests_properties(systemd_unit PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+endif()
 
 add_test(NAME other_caf COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR}
                                 -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/other_caf
@@ -171,12 +174,18 @@ if(CMAKE_GENERATOR STREQUAL "Ninja" AND ROLLCALL_BUILD_EXAMPLES AND TARGET rollc
   add_test(NAME retest COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/retest ${CMAKE_MAKE_PROGRAM} ${PROJECT_BINARY_DIR}/build.ninja)
   set_tests_properties(retest PROPERTIES LABELS install)
 endif()
-add_test(NAME presets COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/presets ${CMAKE_COMMAND})
-set_tests_properties(presets PROPERTIES LABELS "install;extended")
+if(TARGET rollcall_program) # It also configures the demo and the bridge.
+  add_test(NAME presets COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/presets ${CMAKE_COMMAND})
+  set_tests_properties(presets PROPERTIES LABELS "install;extended")
+endif()
 
 # A program never links two CAFs, or another CAF than rollcall was built with. An optional search fails
 # without harm, and directories may be absolute.
-foreach(test one_caf optional_package absolute_directories)
+set(tests one_caf optional_package)
+if(TARGET rollcall_program) # It also checks where the programs go.
+  list(APPEND tests absolute_directories)
+endif()
+foreach(test IN LISTS tests)
   add_test(NAME ${test} COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DPREFIX=${prefix}
                                 -DBUILT_WITH=${CAF_VERSION} -DCOMPILER=${CMAKE_CXX_COMPILER}
                                 -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/${test}
@@ -214,6 +223,7 @@ set_tests_properties(other_systems PROPERTIES LABELS install)
 add_test(NAME missing_packages COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR}
                                        -DCOMPILER=${CMAKE_CXX_COMPILER}
                                        -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/missing_packages
+                                       -DWITH_SERVER=$<TARGET_EXISTS:rollcall_program>
                                        -P ${CMAKE_CURRENT_SOURCE_DIR}/missing_packages.cmake)
 add_test(NAME without_apt COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/without-apt ${PROJECT_SOURCE_DIR}/script/bootstrap)
 add_test(NAME no_servers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/no-servers ${PROJECT_SOURCE_DIR}/script/bootstrap)

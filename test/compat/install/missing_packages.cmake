@@ -11,14 +11,17 @@ function(configure expected pattern)
 endfunction()
 
 set(hide -DCMAKE_DISABLE_FIND_PACKAGE_)
-configure(0 "leaves out the programs[^\n]*Boost.*the tests[^\n]*Catch2.*the benchmarks[^\n]*Google Benchmark"
+configure(0 "the tests[^\n]*Catch2.*the benchmarks[^\n]*Google Benchmark"
           -DCMAKE_CXX_COMPILER=${COMPILER} ${hide}Boost=ON ${hide}Catch2=ON ${hide}benchmark=ON)
 
-# Boost is installed later.
-configure(0 "leaves out the tests, for lack of: Catch2\n" ${hide}Boost=OFF)
-file(STRINGS ${SCRATCH}/build.ninja program REGEX "^build bin/rollcall:")
-if(NOT program)
-  message(FATAL_ERROR "the programs are still left out, although Boost is there")
+if(WITH_SERVER)
+  configure(0 "leaves out the programs[^\n]*Boost")
+  # Boost is installed later.
+  configure(0 "leaves out the tests, for lack of: Catch2\n" ${hide}Boost=OFF)
+  file(STRINGS ${SCRATCH}/build.ninja program REGEX "^build bin/rollcall:")
+  if(NOT program)
+    message(FATAL_ERROR "the programs are still left out, although Boost is there")
+  endif()
 endif()
 
 configure(1 "for the benchmarks .ROLLCALL_BUILD_BENCH.: Google Benchmark" -DROLLCALL_BUILD_BENCH=ON)

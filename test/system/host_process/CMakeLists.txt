@@ -46,4 +46,5 @@ add_test(NAME guest_threads COMMAND ${on_large_host} $<TARGET_FILE:guest_threads
 if(TARGET rollcall_program)
   add_test(NAME guest_cli_threads
            COMMAND ${on_large_host} ${CMAKE_CURRENT_SOURCE_DIR}/cli-threads $<TARGET_FILE:rollcall_program>)
+  set_tests_properties(guest_cli_threads PROPERTIES LABELS server)
 endif()

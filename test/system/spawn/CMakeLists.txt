@@ -25,10 +25,6 @@ foreach(variant unprivileged no_await await_all await_others)
 endforeach()
 rollcall_spawn_test(system_end)
 target_include_directories(spawn_system_end PRIVATE ${PROJECT_SOURCE_DIR})
-if(TARGET rollcall_gateway)
-  rollcall_spawn_test(forgotten_gateway rollcall::gateway)
-  rollcall_spawn_test(forgotten_gateway_and_tracker rollcall::gateway)
-endif()
 rollcall_spawn_test(kept_signals)
 add_test(NAME spawn_kept_signals_process_1
          COMMAND sh -c [[unshare --pid --fork true || exit 77

@@ -7,7 +7,6 @@ endfunction()
 include(bugs.cmake)
 get_property(files GLOBAL PROPERTY rollcall_files_with_bugs)
 list(REMOVE_DUPLICATES files)
-enable_testing() # This directory is added before the tests.
 add_test(NAME canaries_fit
          COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} "-DFILES=${files}"
                  -DWORK=${CMAKE_CURRENT_BINARY_DIR}/reformatted -P ${CMAKE_CURRENT_SOURCE_DIR}/fit.cmake)
@@ -39,7 +38,7 @@ if(files)
 endif()
 
 add_library(rollcall_canaries STATIC ${sources})
-foreach(part base table sim_lib) # they have no bugs
+foreach(part base table sim_lib scenarios) # they have no bugs
   target_sources(rollcall_canaries PRIVATE $<TARGET_OBJECTS:rollcall_${part}>)
 endforeach()
 target_include_directories(

@@ -1,5 +1,5 @@
 // The simulated client (server/sim/gateway/page.cpp) keeps the same lists as phoenix.js and realtime-js. Here
-// ROLLCALL is the program rollcall_sim.
+// ROLLCALL is the program rollcall_gateway_sim.
 import test from "node:test"
 import assert from "node:assert/strict"
 import { execFileSync } from "node:child_process"
@@ -27,7 +27,7 @@ for (const options of [[], ["--canary", "stale_diffs"]])
   test(`the real packages have the simulated client's list after each frame ${options.join(" ")}`, () => {
     let recording
     try {
-      recording = execFileSync(process.env.ROLLCALL, ["gateway", "--record", "--seeds", "60", ...options], { maxBuffer: 1 << 28 })
+      recording = execFileSync(process.env.ROLLCALL, ["--record", "--seeds", "60", ...options], { maxBuffer: 1 << 28 })
     } catch (error) {
       if (options.length === 0) throw error
       recording = error.stdout

@@ -2,7 +2,6 @@
 # frames, envelopes and hellos have a field that the current version does not know, and some of
 # its frames have a kind that the current version does not know. The libraries that contain the
 # version are compiled again; their objects stand before them, so the linker takes nothing from there.
-find_package(Boost 1.81 REQUIRED COMPONENTS program_options)
 rollcall_sources(sources ${PROJECT_SOURCE_DIR}/cluster/wire/*.cpp ${PROJECT_SOURCE_DIR}/cluster/mesh/*.cpp)
 set(changed next_encode.cpp next_hello.cpp next_envelope.cpp) # they include encode.cpp, hello.cpp and packet.cpp
 list(FILTER sources EXCLUDE REGEX "/(encode|hello|packet)\\.cpp$")

@@ -1,2 +1,0 @@
-// The source of Boost.JSON, for systems without its library.
-#include <boost/json/src.hpp>
