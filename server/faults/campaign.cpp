@@ -226,7 +226,7 @@ tally campaign::run_stalls() {
   constexpr milliseconds longest{6400};
   const auto stall = std::min(args_.periods.down * 8 / 10, longest);
   const auto most = static_cast<std::uint64_t>(std::max(1, args_.nodes / 2));
-  rollcall::cluster::random_stream random{args_.seed};
+  random_stream random{args_.seed};
   std::uint64_t done = 0;
   while (done < args_.stalls && last_cycle == 0 && cluster_.failure().empty()) {
     // Half of the nodes are stopped, one after the other. The other nodes must not call them

@@ -26,7 +26,7 @@ namespace {
 
 /// Returns a port below the range of ephemeral ports: it must be free when a killed node is
 /// started again.
-std::uint16_t free_port(rollcall::cluster::random_stream& random, std::set<std::uint16_t>& drawn) {
+std::uint16_t free_port(random_stream& random, std::set<std::uint16_t>& drawn) {
   for (int tries = 0; tries < 1000; ++tries) {
     const auto port = static_cast<std::uint16_t>(11000 + random.up_to(7999));
     if (!drawn.insert(port).second) continue;
@@ -62,7 +62,7 @@ cluster::cluster(const cluster_settings& s)
       started_(clock::now()),
       between_(nodes_.size(), std::vector<pair_state>(nodes_.size())) {
   // Ports are random, so that several runs of one seed may run at once.
-  rollcall::cluster::random_stream ports{s.seed ^ static_cast<std::uint64_t>(::getpid()) << 20};
+  random_stream ports{s.seed ^ static_cast<std::uint64_t>(::getpid()) << 20};
   std::set<std::uint16_t> drawn;
   for (int n = 0; n < s.nodes; ++n) {
     of(n).port = s.with_namespaces ? std::uint16_t{4711} : free_port(ports, drawn);

@@ -164,7 +164,7 @@ private:
   std::unique_ptr<namespaces> spaces_;
   recorder records_;
   cluster_counts counts_;
-  rollcall::cluster::random_stream random_;
+  random_stream random_;
   element_id next_id_ = 1;
   std::chrono::steady_clock::time_point started_;
   bool load_on_ = true;

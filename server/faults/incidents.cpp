@@ -1,6 +1,6 @@
 #include "faults/incidents.hpp"
 
-#include "cluster/mesh/backoff.hpp"
+#include "base/random_stream.hpp"
 
 #include <algorithm>
 #include <initializer_list>
@@ -16,7 +16,7 @@ constexpr int usual_nodes = seats - 1;
 
 /// Writes steps one after the other.
 struct timeline {
-  rollcall::cluster::random_stream random;
+  random_stream random;
   std::vector<timed_action> steps{};
   int now = 0;
 
@@ -136,8 +136,7 @@ std::size_t incident_kinds() noexcept { return std::size(all_incidents); }
 incident_plan plan_incident(std::uint64_t seed, std::uint64_t cycle) {
   constexpr int aftermath = 360; // Long enough for all pages to resolve.
   const auto& kind = all_incidents[(seed + cycle) % incident_kinds()];
-  timeline t{
-      rollcall::cluster::random_stream{rollcall::cluster::random_stream{seed}.next() + cycle}};
+  timeline t{random_stream{random_stream{seed}.next() + cycle}};
   t.wait(30, 45);
   add_routine(t, 0, t.now + 1);
   kind.write(t, t.pick(0, usual_nodes - 1));

@@ -4,7 +4,7 @@
 
 namespace rollcall::faults {
 
-std::optional<operation> load::track(int who, cluster::random_stream& random, element_id& next_id) {
+std::optional<operation> load::track(int who, random_stream& random, element_id& next_id) {
   auto& a = actors_[who];
   const auto places =
       static_cast<std::uint64_t>(settings_.topics) * static_cast<std::uint64_t>(settings_.keys);
@@ -18,7 +18,7 @@ std::optional<operation> load::track(int who, cluster::random_stream& random, el
   return std::nullopt;
 }
 
-std::optional<operation> load::next(cluster::random_stream& random, element_id& next_id) {
+std::optional<operation> load::next(random_stream& random, element_id& next_id) {
   while (actors_.size() < static_cast<std::size_t>(settings_.actors)) actors_[next_actor_++];
   std::vector<int> free;
   for (const auto& [who, a] : actors_)

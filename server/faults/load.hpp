@@ -7,7 +7,7 @@
 // Pure.
 #pragma once
 
-#include "cluster/mesh/backoff.hpp"
+#include "base/random_stream.hpp"
 #include "faults/history.hpp"
 
 #include <cstddef>
@@ -42,7 +42,7 @@ public:
   explicit load(const settings& s) : settings_(s) {}
 
   /// Returns nothing if every actor waits for an answer. Increments `next_id`.
-  std::optional<operation> next(cluster::random_stream&, element_id& next_id);
+  std::optional<operation> next(random_stream&, element_id& next_id);
   /// Handles the answer. A refused operation changes nothing.
   void answered(const operation&, bool ok);
 
@@ -55,7 +55,7 @@ private:
     bool waits = false;
   };
 
-  std::optional<operation> track(int actor, cluster::random_stream&, element_id& next_id);
+  std::optional<operation> track(int actor, random_stream&, element_id& next_id);
 
   settings settings_;
   std::map<int, actor> actors_;

@@ -1,8 +1,8 @@
 #include "faults/recording.hpp"
 
+#include "base/random_stream.hpp"
 #include "cli/monitoring/http_server.hpp"
 #include "cluster/mesh/address.hpp"
-#include "cluster/mesh/backoff.hpp"
 #include "faults/incidents.hpp"
 #include "faults/member.hpp"
 #include "rollcall/cluster_limits.hpp"
@@ -336,7 +336,7 @@ private:
 
   const arguments& args_;
   std::string directory_;
-  rollcall::cluster::random_stream random_;
+  random_stream random_;
   /// By port. The thread of the proxy reads them.
   std::array<std::atomic<pid_t>, std::size_t{recorded_clusters} * ports_per_cluster> pids_{};
   proxy proxy_;

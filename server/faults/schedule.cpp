@@ -1,6 +1,6 @@
 #include "faults/schedule.hpp"
 
-#include "cluster/mesh/backoff.hpp"
+#include "base/random_stream.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -10,7 +10,6 @@ namespace rollcall::faults {
 
 namespace {
 
-using cluster::random_stream;
 
 constexpr milliseconds start_within{400};
 /// A younger link that stalls counts as a failing path, whose connection is closed at once.

@@ -1,7 +1,7 @@
 #include "test/support/proxy.hpp"
 
 #include "base/descriptor.hpp"
-#include "cluster/mesh/backoff.hpp"
+#include "base/random_stream.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -80,7 +80,7 @@ struct proxy::state {
   mutable std::mutex mutex;
   std::function<pid_t(int)> process_of;
   observer observe;
-  rollcall::cluster::random_stream random{1};
+  random_stream random{1};
   std::vector<descriptor> listeners;
   std::vector<std::uint16_t> ports, targets;
   std::vector<std::vector<proxy_rule>> rules;
@@ -140,7 +140,7 @@ proxy::proxy(int nodes, std::function<pid_t(int)> process_of, std::uint64_t seed
   const auto n = static_cast<std::size_t>(nodes);
   s.process_of = std::move(process_of);
   s.observe = std::move(observe);
-  s.random = rollcall::cluster::random_stream{seed};
+  s.random = random_stream{seed};
   s.targets.assign(n, 0);
   s.rules.assign(n, std::vector<proxy_rule>(n));
   s.ports.resize(n);

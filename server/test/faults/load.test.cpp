@@ -9,7 +9,7 @@ using namespace rollcall::faults;
 
 TEST_CASE("load: keeps near its target, uses every operation, and one at a time for each actor") {
   load l({});
-  rollcall::cluster::random_stream random{3};
+  rollcall::random_stream random{3};
   element_id next = 1;
   std::map<operation::kind, int> counts;
   std::set<element_id> alive;
@@ -42,7 +42,7 @@ TEST_CASE("load: keeps near its target, uses every operation, and one at a time 
 
 TEST_CASE("load: an operation that was refused changes nothing") {
   load l({1, 1, 1, 1});
-  rollcall::cluster::random_stream random{3};
+  rollcall::random_stream random{3};
   element_id next = 1;
   const auto op = l.next(random, next);
   REQUIRE(op);

@@ -1,7 +1,7 @@
 // The time that TCP takes between two distant sites, over a line that loses packets.
 #pragma once
 
-#include "cluster/mesh/backoff.hpp"
+#include "base/random_stream.hpp"
 #include "rollcall/options.hpp"
 
 #include <cstddef>
