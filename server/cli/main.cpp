@@ -11,7 +11,7 @@
 #include "cli/settings/options.hpp"
 #include "cli/phoenix/command.hpp"
 #include "cli/monitoring/why.hpp"
-#include "cli/settings/version.hpp"
+#include "rollcall/version.hpp"
 
 #include <cstdio>
 #include <string>
@@ -57,7 +57,10 @@ int main(int argc, char** argv) {
   const std::vector<std::string> words(argv + 1, argv + argc);
   const std::string command = words.empty() ? "" : words.front();
   const std::vector<std::string> args(words.begin() + (words.empty() ? 0 : 1), words.end());
-  if (say_version(argc, argv, "rollcall")) return exit_ok;
+  if (command == "--version" && args.empty()) {
+    std::puts("rollcall " ROLLCALL_VERSION_STRING);
+    return exit_ok;
+  }
   if (command == "node") return run_node(args);
   if (command == "gateway") return run_gateway(args);
   if (command == "token") return run_token(args);

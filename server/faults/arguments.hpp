@@ -2,9 +2,9 @@
 #pragma once
 
 #include "faults/schedule.hpp"
+#include "test/support/long_options.hpp"
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,11 +32,8 @@ struct arguments {
   std::string replay; ///< the options that determine the schedule, without seed and cycles
 };
 
-struct parsed {
-  std::optional<arguments> args;
-  std::string help;
-  std::string error;
-};
-parsed parse(int argc, const char* const* argv);
+test::program_usage usage();
+/// Throws test::bad_argument.
+arguments read_arguments(const test::long_options&);
 
 } // namespace rollcall::faults

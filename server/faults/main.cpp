@@ -144,20 +144,8 @@ int fault_run(const arguments& a) {
   return sum.failed == 0 ? 0 : 1;
 }
 
-} // namespace
-
-int main(int argc, char** argv) {
-  std::signal(SIGPIPE, SIG_IGN); // pipes of killed nodes
-  const auto given = parse(argc, argv);
-  if (!given.error.empty()) {
-    std::fprintf(stderr, "rollcall_faults: %s\n", given.error.c_str());
-    return 2;
-  }
-  if (!given.help.empty()) {
-    std::fputs(given.help.c_str(), stdout);
-    return 0;
-  }
-  const auto& a = *given.args;
+int run_mode(const rollcall::test::long_options& given) {
+  const auto a = read_arguments(given);
   if (a.detection || !a.record.empty()) {
     try {
       const scratch dir(a.keep);
@@ -173,4 +161,11 @@ int main(int argc, char** argv) {
       end_after_this_cycle();
     });
   return fault_run(a);
+}
+
+} // namespace
+
+int main(int argc, char** argv) {
+  std::signal(SIGPIPE, SIG_IGN); // pipes of killed nodes
+  return rollcall::test::run_program(usage(), argc, argv, run_mode);
 }

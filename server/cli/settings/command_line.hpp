@@ -70,35 +70,4 @@ inline void store_long_options(const std::vector<std::string>& args,
   boost::program_options::store(parse_long_options(args, known), to);
 }
 
-/// Fills a `Parsed { help, args, error }`: the help, or the result of `read`, or one line with the
-/// error. Abbreviated options and other arguments are refused.
-template <class Parsed, class Help, class Read>
-Parsed parse_command_line(int argc, const char* const* argv,
-                          const boost::program_options::options_description& options, Help help,
-                          Read read) {
-  namespace po = boost::program_options;
-  Parsed out;
-  try {
-    refuse_marks(argc, argv);
-    po::variables_map given;
-    po::store(
-        po::command_line_parser(argc, argv)
-            .options(options)
-            .positional({})
-            .style(po::command_line_style::unix_style & ~po::command_line_style::allow_guessing)
-            .run(),
-        given);
-    po::notify(given);
-    if (given.contains("help"))
-      out.help = help();
-    else
-      out.args = read(given);
-  } catch (const po::error& e) {
-    out.error = std::string{e.what()} + " (--help lists all options)";
-  } catch (const bad_argument& e) {
-    out.error = e.what();
-  }
-  return out;
-}
-
 } // namespace rollcall::tool

@@ -1,6 +1,6 @@
 #include "test/compat/replay/json.hpp"
 
-#include "json/to_meta.hpp"
+#include "rollcall/meta.hpp"
 
 #include <boost/json.hpp>
 
@@ -67,10 +67,9 @@ bool true_at(const json::object& x, std::string_view name) {
 }
 
 std::optional<std::string> to_meta(const json::value& x) {
-  const auto read = rollcall::to_meta(x);
-  const auto* m = std::get_if<meta>(&read);
-  if (m == nullptr || !m->valid()) return std::nullopt;
-  return std::string{m->bytes()};
+  const auto m = meta::from_json(json::serialize(x));
+  if (!m.valid()) return std::nullopt;
+  return std::string{m.bytes()};
 }
 
 std::optional<value> to_value(const json::value& x) {

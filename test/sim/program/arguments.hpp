@@ -2,12 +2,12 @@
 #pragma once
 
 #include "sim/run.hpp"
+#include "test/support/long_options.hpp"
 #include "test/support/seed_search.hpp"
 #include "test/sim/scenarios/stories.hpp"
 #include "test/sim/program/canary_table.hpp"
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -38,12 +38,8 @@ inline std::uint64_t count_of(const arguments& a) {
   return a.only.empty() ? a.seeds : a.only.size();
 }
 
-struct parsed {
-  std::optional<arguments> args;
-  std::string help;  ///< --help was asked for
-  std::string error; ///< one line with what to do
-};
-
-parsed parse(int argc, const char* const* argv);
+test::program_usage usage();
+/// Throws test::bad_argument.
+arguments read_arguments(const test::long_options&);
 
 } // namespace rollcall::sim

@@ -1,6 +1,4 @@
 // rollcall_sim: see --help.
-#include "cli/settings/version.hpp"
-#include "sim/gateway/run.hpp"
 #include "sim/shrink.hpp"
 #include "test/sim/program/arguments.hpp"
 #include "test/sim/program/canaries.hpp"
@@ -16,6 +14,13 @@
 #include <optional>
 #include <string>
 #include <vector>
+
+#ifdef ROLLCALL_GATEWAY_SIM
+namespace rollcall::sim::gateways {
+/// The server's simulation defines it. `argv[0]` is "gateway". Returns the exit code.
+int run_command(int argc, char** argv);
+} // namespace rollcall::sim::gateways
+#endif
 
 namespace {
 
@@ -112,24 +117,8 @@ int simulate(const arguments& a) {
   return print_totals(sum.passed + sum.failed, sum.failed);
 }
 
-} // namespace
-
-int main(int argc, char** argv) {
-  if (rollcall::tool::say_version(argc, argv, "rollcall_sim")) return 0;
-#ifdef ROLLCALL_GATEWAY_SIM
-  if (argc > 1 && argv[1] == std::string_view{"gateway"})
-    return gateways::run_command(argc - 1, argv + 1);
-#endif
-  const auto given = parse(argc, argv);
-  if (!given.error.empty()) {
-    std::fprintf(stderr, "rollcall_sim: %s\n", given.error.c_str());
-    return 2;
-  }
-  if (!given.help.empty()) {
-    std::fputs(given.help.c_str(), stdout);
-    return 0;
-  }
-  const auto& a = *given.args;
+int run_mode(const rollcall::test::long_options& given) {
+  const auto a = read_arguments(given);
   if (a.canaries) return show_canaries(a);
   if (a.scale != 0) {
     const auto what = run_scale(a.scale, a.only.empty() ? 1 : a.only.front());
@@ -138,4 +127,14 @@ int main(int argc, char** argv) {
   }
   if (a.mode) return a.mode(a);
   return a.tale ? tell(*a.tale, a) : simulate(a);
+}
+
+} // namespace
+
+int main(int argc, char** argv) {
+#ifdef ROLLCALL_GATEWAY_SIM
+  if (argc > 1 && argv[1] == std::string_view{"gateway"})
+    return gateways::run_command(argc - 1, argv + 1);
+#endif
+  return rollcall::test::run_program(usage(), argc, argv, run_mode);
 }
