@@ -72,8 +72,7 @@ private:
 gateway::gateway(const std::string& program, const std::vector<std::size_t>& sizes)
     : process_({program, "gateway", "--name", "alpha", "--max-channels", "1000", "--join-rate",
                 "1000000", "--update-rate", "1000000", "--message-rate", "1000000"},
-               {"/dev/null"}) {
-  if (!process_.failure().empty()) fail(process_.failure());
+               /*discards_stderr=*/true) {
   port_ = static_cast<std::uint16_t>(std::stoi(between(read_line(), R"("http":"127.0.0.1:)", '"')));
   connection http{port_};
   for (const auto size : sizes)
@@ -91,11 +90,9 @@ gateway::gateway(const std::string& program, const std::vector<std::size_t>& siz
 }
 
 std::string gateway::read_line() {
-  std::string line;
-  if (process_.read_line(line, std::chrono::minutes{1})
-      != rollcall::tool::child_process::read_result::line)
-    fail("the gateway does not reply");
-  return line;
+  auto line = process_.read_line(std::chrono::minutes{1});
+  if (!line) fail("the gateway does not reply");
+  return std::move(*line);
 }
 
 void gateway::read_reply() {

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "bench/calls/callers.hpp"
-#include "cli/process/child_process.hpp"
+#include "test/support/piped_process.hpp"
 
 #include <map>
 
@@ -28,7 +28,7 @@ private:
   std::string read_line();
   void read_reply();
 
-  rollcall::tool::child_process process_;
+  rollcall::test::piped_process process_;
   std::uint16_t port_ = 0;
   std::map<std::size_t, std::vector<std::string>> leases_; ///< Those of each size of topic.
 };

@@ -1,8 +1,8 @@
 // An application with connections of its own (CAF's publish and remote_actor) between the same
 // processes as the links of rollcall. Each works as if it were alone, whichever was first.
-#include "cli/process/child_process.hpp"
 #include "test/support/catch.hpp"
 #include "test/support/certificates.hpp"
+#include "test/support/piped_process.hpp"
 #include "test/support/relay.hpp"
 
 #include <algorithm>
@@ -20,16 +20,12 @@ namespace {
 class application {
 public:
   explicit application(const std::string& name, const std::string& certificates = "")
-      : name_(name), process_({BESIDE_APPLICATION, name, certificates}) {
-    REQUIRE(process_.failure().empty());
-  }
+      : name_(name), process_({BESIDE_APPLICATION, name, certificates}) {}
 
   /// Returns the answer after "ok ", or else the whole answer.
   std::string ask(const std::string& command) {
-    using result = rollcall::tool::child_process::read_result;
-    std::string answer;
-    if (!process_.write_line(command) || process_.read_line(answer, 1200s) != result::line)
-      return "no answer";
+    if (!process_.write_line(command)) return "no answer";
+    const auto answer = process_.read_line(1200s).value_or("no answer");
     return answer.rfind("ok ", 0) == 0 ? answer.substr(3) : answer;
   }
   void tell(const std::string& command) {
@@ -45,7 +41,7 @@ public:
 private:
   std::string name_;
   unsigned told_ = 0;
-  rollcall::tool::child_process process_;
+  piped_process process_;
 };
 
 /// Returns the port of "PORT" or "HOST:PORT"; 0 for another answer.
