@@ -1,25 +1,18 @@
-// growth/…: whether the cost of what users may have many of stays in proportion. Each row does one
-// whole job for N and for 10 N, in CPU time of the process. Counters: `exponent` e, for a cost of
-// N^e (n log n shows as some 1.1), and `n`, which is 10 N.
+// growth/…: whether the cost of what users may have many of stays in proportion.
 #include "bench/population.hpp"
-#include "bench/rows.hpp"
-#include "cli/commands/lease_names.hpp"
 #include "cluster/mesh/membership.hpp"
 #include "rollcall/rollcall.hpp"
 #include "rollcall/roster.hpp"
 #include "rollcall/service.hpp"
+#include "test/support/growth.hpp"
 
 #include <benchmark/benchmark.h>
 
 #include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <cmath>
-#include <cstdlib>
-#include <ctime>
 #include <functional>
 #include <future>
-#include <iostream>
 #include <string>
 #include <thread>
 #include <vector>
@@ -27,31 +20,12 @@
 namespace {
 
 using namespace rollcall;
+using namespace rollcall::growth_bench;
 using namespace std::chrono_literals;
-
-double cpu_seconds() {
-  timespec t{};
-  ::clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &t);
-  return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_nsec) * 1e-9;
-}
-
-double timed(const std::function<void()>& work) {
-  const auto from = cpu_seconds();
-  work();
-  return cpu_seconds() - from;
-}
-
-void require(bool ok, const char* what) {
-  if (ok) return;
-  std::cerr << "rollcall_bench: " << what << '\n';
-  std::abort();
-}
 
 caf::behavior listener() {
   return {[](const state_msg&) {}, [](const diff_msg&) {}, [](const event_msg&) {}};
 }
-
-std::string number(const char* what, std::int64_t i) { return what + std::to_string(i); }
 
 /// A tracker with one shard, and actors.
 class place {
@@ -380,21 +354,6 @@ double dispatch_bystanders(std::int64_t n) {
   });
 }
 
-/// N keys under one lease name of `rollcall node`: each is looked up and added, then all are
-/// renewed, and each is removed.
-double lease_name_keys(std::int64_t n) {
-  tool::lease_names names;
-  const tool::lease_names::time_point now{};
-  return timed([&] {
-    for (std::int64_t i = 0; i < n; ++i)
-      if (names.find("me", "devices", number("k", i)) == nullptr)
-        names.add("me", "devices", number("k", i), {{}, 10min, now + 10min}, now);
-    require(std::ssize(names.all_of("me")) == n, "a lease name has lost keys");
-    names.renewed({"me"}, {}, std::nullopt, now);
-    for (std::int64_t i = 0; i < n; ++i) names.remove("me", "devices", number("k", i));
-  });
-}
-
 /// One actor follows N topics and joins each, while the shard is busy.
 double follows(std::int64_t n) {
   place p{1};
@@ -419,35 +378,6 @@ double follows(std::int64_t n) {
   });
 }
 
-void growth(benchmark::State& state, double (*job)(std::int64_t), std::int64_t n) {
-  // Each sample does the same amount of work: ten small jobs, or one large job. A single small job
-  // may happen to wake none of CAF's workers, and then costs a third of the usual time.
-  const auto mean = [job](std::int64_t size, int jobs) {
-    double sum = 0;
-    for (int i = 0; i < jobs; ++i) sum += job(size);
-    return sum / jobs;
-  };
-  // The least of some runs: other work on the machine only adds.
-  const auto least = [mean](std::int64_t size, int jobs) {
-    auto best = mean(size, jobs);
-    for (auto sum = best * jobs; sum < 0.1;) {
-      const auto again = mean(size, jobs);
-      sum += (again + 0.02) * jobs; // a job takes time around it, too
-      best = std::min(best, again);
-    }
-    return best;
-  };
-  for (auto _ : state) {
-    const auto small = least(n, 10), large = least(10 * n, 1);
-    state.SetIterationTime(large);
-    state.counters["exponent"] = std::log10(large / small);
-    state.counters["n"] = static_cast<double>(10 * n);
-  }
-}
-
-void once(bench::registration b) {
-  b->Iterations(1)->UseManualTime()->Unit(benchmark::kMillisecond);
-}
 BENCHMARK_CAPTURE(growth, prefixes, prefixes, 1000)->Apply(once);
 // A cheap scan of all subscriptions outweighs the cost of waking workers only at this size.
 BENCHMARK_CAPTURE(growth, many_prefixes, prefixes, 10'000)->Apply(once);
@@ -468,6 +398,5 @@ BENCHMARK_CAPTURE(growth, pool_replicas, pool_replicas, 400)->Apply(once);
 BENCHMARK_CAPTURE(growth, remote_dispatches, remote_dispatches, 20'000)->Apply(once);
 BENCHMARK_CAPTURE(growth, dispatch_bystanders, dispatch_bystanders, 10'000)->Apply(once);
 BENCHMARK_CAPTURE(growth, follows, follows, 1000)->Apply(once);
-BENCHMARK_CAPTURE(growth, lease_name_keys, lease_name_keys, 3000)->Apply(once);
 
 } // namespace
