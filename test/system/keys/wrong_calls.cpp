@@ -1,7 +1,6 @@
 // With WRONG_CALLS, the compiler must reject each mistake, or warn of it.
 #include <caf/typed_actor_pointer.hpp>
 
-#include <rollcall/gateway.hpp>
 #include <rollcall/rollcall.hpp>
 
 namespace rc = rollcall;
@@ -28,11 +27,6 @@ bool right_claims(deaf_actor::pointer deaf, const claimer_actor& claimer,
 }
 
 #ifdef WRONG_CALLS
-void ignored_results(rc::gateway::server& web) {
-  web.ban("mallory", rc::millis{1});
-  web.disconnect("mallory");
-}
-
 void wrong_calls(deaf_actor::pointer self, const rc::tracker& lobby) {
   rc::send_request(self, lobby, rc::count_msg{"room"});
   rc::send_request(self, lobby, rc::count_msg{"room"}, rc::millis{1});
