@@ -79,7 +79,7 @@ void gateway_host::start(instant without_keys) {
 void gateway_host::await_dial(instant delay) {
   stage_.say(node_name_, "is dialed in " + std::to_string(delay.count()) + " ms");
   dialed_at_ = stage_.now() + delay;
-  seed_readiness_.emplace(stage_.now(), engine_->options.alone_after);
+  gives_up_seeds_at_ = stage_.now() + engine_->options.alone_after;
   for (int other = 0; other < stage_.nodes.size(); ++other)
     if (other != node_) stage_.nodes.clog({{node_, other}, {other, node_}}, delay);
 }
@@ -88,12 +88,9 @@ void gateway_host::await_dial(instant delay) {
 gateway::start_stage gateway_host::find_stage() {
   using gateway::start_stage;
   if (stage_.options.bug == canary::ready_too_early) return start_stage::complete;
-  if (seed_readiness_ && stage_.now() < dialed_at_) {
-    cluster::node_snapshot known;
-    if (stage_.options.bug != canary::lone_seed)
-      known.peers.push_back({{}, node_name_, cluster::contact_state::unreachable});
-    return seed_readiness_->evaluate(known, stage_.now()).ready() ? start_stage::complete
-                                                                  : start_stage::alone;
+  if (stage_.now() < dialed_at_) {
+    const bool waits = stage_.options.bug != canary::lone_seed && stage_.now() < gives_up_seeds_at_;
+    return waits ? start_stage::alone : start_stage::complete;
   }
   if (!stage_.nodes.is_ready(node_))
     return all().empty() ? start_stage::alone : start_stage::linked;

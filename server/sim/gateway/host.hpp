@@ -1,7 +1,6 @@
 // One run of a gateway process: a real engine, with its environment on the simulated cluster.
 #pragma once
 
-#include "cluster/gossip/readiness.hpp"
 #include "gateway/engine/engine.hpp"
 #include "sim/gateway/application_model.hpp"
 #include "sim/gateway/crowd.hpp"
@@ -210,7 +209,7 @@ private:
   instant full_until_{0}, keys_at_{0}, synced_at_ = instant::max();
   const instant started_at_ = stage_.now();
   instant dialed_at_{0}, last_alone_at_{0}, tracker_exited_at_ = instant::max();
-  std::optional<cluster::readiness> seed_readiness_; ///< decides until then
+  instant gives_up_seeds_at_{0}; ///< A node that nobody has dialed is ready from then on.
   std::set<std::string> sent_away_;
   std::shared_ptr<feed> feed_;
   std::string unwritten_;         ///< A crash leaves a part of these lines in the file.
