@@ -11,7 +11,7 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import nodes  # noqa: E402
 
 ADDRESSES = {name: f"127.0.0.1:{nodes.free_port()}" for name in "abc"}
