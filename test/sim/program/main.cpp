@@ -5,22 +5,20 @@
 #include "test/sim/program/modes.hpp"
 #include "test/sim/program/scale.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
+#include <cstring>
 #include <ctime>
+#include <filesystem>
 #include <iostream>
 #include <optional>
 #include <string>
 #include <vector>
-
-#ifdef ROLLCALL_GATEWAY_SIM
-namespace rollcall::sim::gateways {
-/// The server's simulation defines it. `argv[0]` is "gateway". Returns the exit code.
-int run_command(int argc, char** argv);
-} // namespace rollcall::sim::gateways
-#endif
 
 namespace {
 
@@ -129,12 +127,19 @@ int run_mode(const rollcall::test::long_options& given) {
   return a.tale ? tell(*a.tale, a) : simulate(a);
 }
 
+/// The server has the simulation of gateways, in a program beside this one.
+int run_gateway_sim(char** argv) {
+  auto program = std::filesystem::path{argv[0]}.replace_filename("rollcall_gateway_sim").string();
+  argv[1] = program.data();
+  ::execvp(argv[1], argv + 1);
+  std::fprintf(stderr, "rollcall_sim: cannot start %s (%s): build it with the server\n", argv[1],
+               std::strerror(errno));
+  return 2;
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
-#ifdef ROLLCALL_GATEWAY_SIM
-  if (argc > 1 && argv[1] == std::string_view{"gateway"})
-    return gateways::run_command(argc - 1, argv + 1);
-#endif
+  if (argc > 1 && argv[1] == std::string_view{"gateway"}) return run_gateway_sim(argv);
   return rollcall::test::run_program(usage(), argc, argv, run_mode);
 }
