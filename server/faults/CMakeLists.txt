@@ -9,8 +9,7 @@ rollcall_together(rollcall_faults_lib)
 add_executable(rollcall_faults main.cpp arguments.cpp campaign.cpp cluster.cpp
                                cluster_faults.cpp cluster_going.cpp cluster_start.cpp member.cpp namespaces.cpp
                                detection.cpp recording.cpp)
-target_link_libraries(rollcall_faults PRIVATE rollcall_faults_lib rollcall_relay rollcall_tool OpenSSL::Crypto
-                                              Boost::program_options)
+target_link_libraries(rollcall_faults PRIVATE rollcall_faults_lib rollcall_relay rollcall_tool OpenSSL::Crypto)
 add_dependencies(rollcall_faults rollcall_program)
 rollcall_target(rollcall_faults)
 rollcall_together(rollcall_faults)
