@@ -6,7 +6,9 @@ rollcall_light(keys_hub)
 add_test(NAME keys COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.py $<TARGET_FILE:keys_hub>)
 add_test(NAME keys_mixed CONFIGURATIONS all
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.py $<TARGET_FILE:keys_hub> --older)
-set_tests_properties(keys keys_mixed PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
+# The same processes are killed and suspended.
+add_test(NAME failures COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/failures.py $<TARGET_FILE:keys_hub>)
+set_tests_properties(keys keys_mixed failures PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
 
 # A typed service in three processes. Its program also shows that wrong_worker.cpp and
 # wrong_calls.cpp compile otherwise.
@@ -29,8 +31,7 @@ add_test(NAME wrong_calls COMMAND_EXPAND_LISTS
          COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -fsyntax-only -DWRONG_CALLS
                  "-I$<JOIN:$<TARGET_PROPERTY:keys_worker,INCLUDE_DIRECTORIES>,;-I>"
                  ${CMAKE_CURRENT_SOURCE_DIR}/wrong_calls.cpp)
-set(diagnostics "warning[^\n]*nodiscard" "warning[^\n]*nodiscard" # of the gateway
-                "warning[^\n]*nodiscard" "warning[^\n]*nodiscard" "error[^\n]*deleted[^\n]*begin"
+set(diagnostics "warning[^\n]*nodiscard" "warning[^\n]*nodiscard" "error[^\n]*deleted[^\n]*begin"
                 "error[^\n]*deleted[^\n]*lower_bound" "error[^\n]*deleted[^\n]*upper_bound"
                 "error[^\n]*a typed follower needs" "error[^\n]*a typed subscriber needs"
                 "error[^\n]*a typed claimer needs")

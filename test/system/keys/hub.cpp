@@ -1,4 +1,4 @@
-// One node of a device hub. run.py sends it commands, and gets one line for each.
+// One node of a device hub. run.py and failures.py send it commands, and get one line for each.
 //
 //     keys_hub NAME [SEED]
 #include <atomic>
@@ -37,6 +37,14 @@ std::string outcome(const expected<T>& x) {
   return x ? "ok" : render(x.error());
 }
 
+/// Returns a word KEY=STATUS for each presence.
+std::string describe(const presence_list& all) {
+  std::ostringstream words;
+  for (const auto one : all)
+    words << one.key() << '=' << one.meta()["status"].as_string().value_or("") << ' ';
+  return words.str();
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -50,6 +58,7 @@ int main(int argc, char** argv) {
   const auto hub = running->with_timeout(60s);
   if (!wait_until_ready(hub, *node, 60s)) return 1;
   std::vector<caf::actor> sessions;
+  const caf::scoped_actor member{system};
   std::string key;
   std::string name;
   const auto request = caf::make_message(caf::get_atom_v);
@@ -66,6 +75,10 @@ int main(int argc, char** argv) {
          return reply ? *reply : outcome(reply);
        }},
       {"dispatch", [&] { return outcome(hub.dispatch_key("devices", key, request)); }},
+      {"track", [&] { return outcome(hub.track(member, "room", key, {{"status", name}})); }},
+      {"update", [&] { return outcome(hub.update(member, "room", key, meta{{"status", name}})); }},
+      {"untrack", [&] { return outcome(hub.untrack(member, "room", key)); }},
+      {"list", [&] { return describe(hub.list("room")); }},
       {"count", [&] { return std::to_string(hub.count("devices")); }},
       {"replaced", [&] { return std::to_string(replaced); }},
       {"offline", [&] { return std::to_string(went_offline); }},

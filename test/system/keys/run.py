@@ -116,10 +116,11 @@ def beside_older_node(program):
     assert a("dispatch", 7) == "ok"
 
 
-random.seed(1)
-if "--older" not in sys.argv:
-    move_devices()
-elif os.environ.get("OLDER_ROLLCALL"):
-    beside_older_node(os.environ["OLDER_ROLLCALL"])
-else:
-    sys.exit(77)
+if __name__ == "__main__":
+    random.seed(1)
+    if "--older" not in sys.argv:
+        move_devices()
+    elif os.environ.get("OLDER_ROLLCALL"):
+        beside_older_node(os.environ["OLDER_ROLLCALL"])
+    else:
+        sys.exit(77)
