@@ -49,16 +49,16 @@ if(TARGET rollcall_phoenix)
 endif()
 if(TARGET rollcall_phoenix AND NOT ROLLCALL_SANITIZE)
   # A real Erlang node with the real pg.
-  add_test(NAME phoenix_live COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/server/phoenix/live/run
+  add_test(NAME phoenix_live COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/phoenix/live/run
                                      $<TARGET_FILE:rollcall_program>)
   set_tests_properties(phoenix_live PROPERTIES TIMEOUT 180
                        SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
-  add_test(NAME phoenix_scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/server/phoenix/live/scenarios
+  add_test(NAME phoenix_scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/phoenix/live/scenarios
                                           $<TARGET_FILE:rollcall_program>)
   add_test(NAME phoenix_mixed CONFIGURATIONS all
            COMMAND sh -c [[test -n "$OLDER_ROLLCALL" || exit 77
                            exec "$0" "$1" --previous "$OLDER_ROLLCALL" --only upgrade]]
-                   ${CMAKE_CURRENT_SOURCE_DIR}/server/phoenix/live/scenarios $<TARGET_FILE:rollcall_program>)
+                   ${CMAKE_CURRENT_SOURCE_DIR}/phoenix/live/scenarios $<TARGET_FILE:rollcall_program>)
   set_tests_properties(phoenix_scenarios phoenix_mixed PROPERTIES TIMEOUT 1200 SKIP_RETURN_CODE 77
                        SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
 endif()

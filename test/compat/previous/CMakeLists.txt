@@ -26,7 +26,7 @@ add_subdirectory(${TREE}/examples examples)
 # `run` leaves out the hub's own test, which waits for minutes in faults that this tree tests, too.
 add_test(NAME example_device_hub_deploys COMMAND ${TREE}/test/system/device_hub/run.py
                                                  $<TARGET_FILE:example_device_hub> rolling_deploys ordinary_requests)
-add_test(NAME example_web_chat COMMAND ${TREE}/test/support/expect "http://127.0.0.1:[0-9]+"
+add_test(NAME example_web_chat COMMAND ${TREE}/test/tree/docs/expect "http://127.0.0.1:[0-9]+"
                                        $<TARGET_FILE:example_web_chat>)
 # These pages run the README's program and the steps of the tutorial.
 file(MAKE_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
