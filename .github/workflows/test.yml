@@ -44,6 +44,7 @@ jobs:
       - run: script/toolchain
       - run: script/demo
       - run: script/test
+      - run: script/test --server
       - run: ROLLCALL_TEST_BUILD=build/release script/test --caf /usr # also the programs that script/test leaves out
   weekly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
