@@ -2,9 +2,11 @@
 #include "base/meta_access.hpp"
 #include "rollcall/detail/meta_tree.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <limits>
+#include <span>
 #include <type_traits>
 #include <utility>
 
@@ -53,19 +55,76 @@ std::optional<Integer> integer_in(meta_view x) {
   return std::nullopt;
 }
 
+/// Returns the end of the value at `p`, or null if it is truncated. Decodes it as a
+/// `decoded_field`.
+const char* decode(const char* p, const char* end, meta_view::kind& kind, std::int64_t& number) {
+  using crdt::meta_tag;
+  if (p == end) return nullptr;
+  const auto tag = static_cast<meta_tag>(*p++);
+  std::uint64_t n = 0;
+  if (tag == meta_tag::string) {
+    p = crdt::get_varint(p, end, n);
+    kind = meta_view::kind::string;
+    number = static_cast<std::int64_t>(n);
+    return p == nullptr || n > static_cast<std::uint64_t>(end - p) ? nullptr : p + n;
+  }
+  if (tag == meta_tag::integer) {
+    p = crdt::get_varint(p, end, n);
+    kind = meta_view::kind::integer;
+    number = crdt::unzigzag(n);
+    return p;
+  }
+  if (tag == meta_tag::boolean_false || tag == meta_tag::boolean_true) {
+    kind = meta_view::kind::boolean;
+    number = tag == meta_tag::boolean_true ? 1 : 0;
+    return p;
+  }
+  if (tag == meta_tag::real && end - p >= 8) {
+    kind = meta_view::kind::real;
+    number = static_cast<std::int64_t>(crdt::load_le64(p));
+    return p + 8;
+  }
+  kind = meta_view::kind::absent;
+  return crdt::skip_value(p - 1, end);
+}
+
 } // namespace
 
 // -- containers -----------------------------------------------------------------------
 
-bool meta_cursor::in_array() const {
-  return !open_.empty() && open_.back().all.type() == meta_view::kind::array;
+[[gnu::flatten]] void meta_cursor::index_fields() {
+  const auto bytes = open_.all.bytes();
+  index_.map = bytes.data();
+  index_.size = 0;
+  if (!open_.all || open_.is_array) return;
+  const auto* const end = bytes.data() + bytes.size();
+  std::uint64_t count = 0;
+  const auto* p = crdt::get_varint(bytes.data() + 1, end, count);
+  if (p == nullptr || count > index_.fields.size()) return;
+  const auto fields = std::span{index_.fields}.first(static_cast<std::size_t>(count));
+  for (auto& x : fields) {
+    std::uint64_t size = 0;
+    x.name = crdt::get_varint(p, end, size);
+    if (x.name == nullptr || size > static_cast<std::uint64_t>(end - x.name)) return;
+    x.name_size = static_cast<std::size_t>(size);
+    p = x.name + x.name_size;
+  }
+  for (auto& x : fields) {
+    x.value = std::exchange(p, decode(p, end, x.kind, x.number));
+    if (p == nullptr) return;
+    x.value_size = static_cast<std::size_t>(p - x.value);
+  }
+  index_.size = fields.size();
 }
 
 bool meta_cursor::begin(meta_view::kind kind, const char* wanted, std::size_t& size) {
   const auto x = take();
   if (x.type() != kind) return mismatch(x, wanted);
   size = x.size();
-  open_.push_back({x, x.begin(), 0, std::nullopt});
+  if (open_.all) outer_.push_back(std::exchange(open_, {}));
+  open_.all = x;
+  open_.is_array = kind == meta_view::kind::array;
+  if (open_.is_array) open_.rest = x.begin();
   return true;
 }
 
@@ -81,36 +140,35 @@ bool meta_cursor::begin_map(std::size_t& size) {
 }
 
 bool meta_cursor::end_container() {
-  if (open_.empty())
+  if (!open_.all)
     return fail("has an inspect function with an end call that has no matching begin call");
-  open_.pop_back();
+  if (outer_.empty()) {
+    open_ = {};
+  } else {
+    open_ = std::move(outer_.back());
+    outer_.pop_back();
+  }
   return true;
 }
 
-meta_view meta_cursor::field(std::string_view name) const {
-  return open_.empty() ? meta_view{} : open_.back().all[name];
-}
+meta_view meta_cursor::field(std::string_view name) const { return open_.all[name]; }
 
-bool meta_cursor::select_field(std::string_view name) {
-  if (open_.empty()) return fail("has an inspect function with a field outside an object");
-  open_.back().name = name;
-  next_ = field(name);
+bool meta_cursor::select_other_field(std::string_view name) {
+  if (!open_.all) return fail("has an inspect function with a field outside an object");
+  open_.name = {};
+  open_.copied_name = name;
+  next_ = {index_.size == 0 ? field(name) : meta_view{}};
   return true;
 }
 
 bool meta_cursor::select_entry() {
-  if (open_.empty() || open_.back().rest == meta_view::iterator{})
+  if (!open_.rest) open_.rest = open_.all.begin();
+  if (open_.rest == meta_view::iterator{})
     return fail("has fewer entries than its inspect function reads");
-  const auto [name, value] = *open_.back().rest++;
-  open_.back().name = name;
+  const auto [name, value] = *(*open_.rest)++;
+  open_.name = name;
   key_ = name;
-  next_ = value;
-  return true;
-}
-
-bool meta_cursor::deselect() {
-  if (!open_.empty()) open_.back().name.reset();
-  next_ = {};
+  next_ = {value};
   return true;
 }
 
@@ -118,19 +176,17 @@ bool meta_cursor::deselect() {
 
 bool meta_cursor::next_is_empty() const {
   if (key_) return false;
-  if (!in_array()) return !next_ || next_.is_null();
-  return open_.back().rest == meta_view::iterator{} || (*open_.back().rest).value.is_null();
+  if (!open_.is_array) return !next_.value || next_.value.is_null();
+  return open_.rest == meta_view::iterator{} || (**open_.rest).value.is_null();
 }
 
-meta_view meta_cursor::take() {
+meta_view meta_cursor::take_in_turn() {
   if (std::exchange(key_, std::nullopt)) {
     fail("is in a map whose keys are neither strings nor integers: use a vector of pairs");
     return {};
   }
-  if (!in_array()) return std::exchange(next_, {});
-  auto& array = open_.back();
-  ++array.taken;
-  return array.rest == meta_view::iterator{} ? meta_view{} : (*array.rest++).value;
+  ++open_.taken;
+  return open_.rest == meta_view::iterator{} ? meta_view{} : (*(*open_.rest)++).value;
 }
 
 bool meta_cursor::read(bool& to) {
@@ -194,19 +250,23 @@ bool meta_cursor::read(std::uint64_t& to, std::uint64_t max) {
 
 // -- errors ---------------------------------------------------------------------------
 
-bool meta_cursor::mismatch(meta_view found, const std::string& wanted) {
-  return fail("must be " + wanted + ", but is " + description_of(found));
+bool meta_cursor::mismatch(meta_view found, std::string_view wanted) {
+  return fail("must be " + std::string{wanted} + ", but is " + description_of(found));
 }
 
 bool meta_cursor::fail(const std::string& problem) {
   if (!error_.empty()) return false;
   field_path path;
-  for (auto x = open_.rbegin(); x != open_.rend(); ++x) {
-    if (x->name)
-      path.prepend(*x->name);
-    else if (x->taken != 0)
-      path.prepend(x->taken - 1);
-  }
+  const auto prepend = [&path](const open_container& x) {
+    if (x.name.data() != nullptr)
+      path.prepend(x.name);
+    else if (x.copied_name)
+      path.prepend(*x.copied_name);
+    else if (x.taken != 0)
+      path.prepend(x.taken - 1);
+  };
+  prepend(open_);
+  std::for_each(outer_.rbegin(), outer_.rend(), prepend);
   error_ = path.subject() + ' ' + problem;
   return false;
 }

@@ -37,7 +37,8 @@ bool explains_itself(errc x) {
   return x == errc::bad_option || x == errc::bad_tls || x == errc::bad_address
          || x == errc::not_loopback || x == errc::cannot_listen || x == errc::limit_reached
          || x == errc::bad_lease || x == errc::name_in_use || x == errc::timed_out
-         || x == errc::shutting_down || x == errc::endpoint_failed || x == errc::unreachable;
+         || x == errc::shutting_down || x == errc::endpoint_failed || x == errc::unreachable
+         || x == errc::bad_meta;
 }
 
 /// CAF's error does not say whether the receiver was a tracker, or an actor of the application.

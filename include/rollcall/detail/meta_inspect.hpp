@@ -93,6 +93,7 @@ bool write_leaf(meta_builder& out, const T& x) {
 template <meta_leaf T>
 bool read_leaf(meta_cursor& in, T& x) {
   using bounds = std::numeric_limits<T>;
+  if (in.read_decoded(x)) return true;
   if constexpr (is_actor_handle<T>) {
     return in.fail(actor_handle_problem);
   } else if constexpr (requires { x.time_since_epoch(); }) {
@@ -427,9 +428,9 @@ struct meta_codec {
   static caf::expected<T> load(meta_view from) {
     meta_cursor in{from};
     meta_reader f{in};
-    T x{};
-    if (!f.apply(x)) return caf::expected<T>{load_error(in, f.get_error())};
-    return caf::expected<T>{std::move(x)};
+    caf::expected<T> result{T{}};
+    if (!f.apply(*result)) result = load_error(in, f.get_error());
+    return result;
   }
 };
 

@@ -7,6 +7,7 @@
 #include <cmath>
 #include <map>
 #include <optional>
+#include <random>
 #include <set>
 #include <string>
 #include <tuple>
@@ -15,6 +16,7 @@
 
 namespace meta_types {
 
+using namespace std::string_view_literals;
 using rollcall::meta;
 using rollcall::compat::field;
 using rollcall::compat::fields;
@@ -59,6 +61,7 @@ std::string problem_of(rollcall::meta_view x) {
   const auto result = x.as<T>();
   REQUIRE_FALSE(result);
   CHECK(rollcall::code_of(result.error()) == rollcall::errc::bad_meta);
+  CHECK(rollcall::render(result.error()) == "bad_meta: " + rollcall::text_of(result.error()));
   return rollcall::text_of(result.error());
 }
 
@@ -144,6 +147,55 @@ TEST_CASE("the error of reading a struct names the field") {
   CHECK(problem_of<std::uint64_t>(x.view()["negative"]).ends_with("but is -1"));
   CHECK(
       problem_of<std::map<int, int>>(x.view()).starts_with(R"(the field "huge" must have a name)"));
+}
+
+/// A value by itself is converted without the index of fields, so it is the model for a field.
+template <class T, class... Others>
+void check_field_as(const meta& x) {
+  (check_field_as<Others>(x), ...);
+  const auto name = named("value", 0);
+  const auto field = x.view().as<holder<T>>();
+  const auto value = x.view()[name].as<T>();
+  REQUIRE(static_cast<bool>(field) == static_cast<bool>(value));
+  if (value)
+    CHECK((field->value == *value));
+  else
+    CHECK(rollcall::text_of(field.error())
+          == "the field \"" + name + '"'
+                 + rollcall::text_of(value.error()).substr("the value"sv.size()));
+}
+
+TEST_CASE("a field is read like a value by itself, whatever other fields its map has") {
+  rollcall::meta_value::array values{nullptr,
+                                     true,
+                                     false,
+                                     "",
+                                     "7",
+                                     std::string(200, 'x'),
+                                     "18446744073709551615",
+                                     0.5,
+                                     1e300,
+                                     -1.0,
+                                     256.0,
+                                     INT64_MIN,
+                                     INT64_MAX,
+                                     std::vector{1, 2},
+                                     meta{{named("value", 0), 3}}};
+  for (const int bits : {0, 1, 7, 8, 31, 32})
+    for (const auto n : {1LL << bits, -(1LL << bits)}) values.insert(values.end(), {n - 1, n});
+  std::mt19937 random{1};
+  for (std::size_t round = 0; round < 20 * values.size(); ++round) {
+    rollcall::meta_value::map all;
+    for (auto others = round / values.size(); others > 0; --others) {
+      const auto* const stem = std::array{"", "0", "valu", "value", "z"}[random() % 5];
+      all.emplace_back(stem + std::to_string(others), values[random() % values.size()]);
+    }
+    if (random() % 8 != 0) all.emplace_back(named("value", 0), values[round % values.size()]);
+    const meta x{rollcall::meta_value{std::move(all)}};
+    INFO(x.to_json());
+    check_field_as<bool, std::int8_t, std::uint8_t, int, unsigned, std::int64_t, std::uint64_t,
+                   float, double, std::string, std::optional<int>>(x);
+  }
 }
 
 TEST_CASE("the error of writing a struct names the field") {
