@@ -69,6 +69,9 @@ if(NOT ROLLCALL_SANITIZE)
   set(small --replicas 3 --shards 1 --ops 20 --faults loss,crash)
   add_test(NAME simulation_options COMMAND rollcall_sim --seeds 5 --from 100 --no-shrink ${small})
   add_test(NAME simulation_options_of_a_seed COMMAND rollcall_sim --seed 17 --verbose --shrink ${small})
+  add_test(NAME simulation_wrong_options
+           COMMAND sh -c [[for x in --see --seeds --seeds=0 --keys=1 "--ops 1 --ops 2" 7; do "$0" $x; test $? = 2 || exit 1; done]]
+                   $<TARGET_FILE:rollcall_sim>)
   set_tests_properties(simulation_options simulation_options_of_a_seed PROPERTIES LABELS compute)
   if(CMAKE_BUILD_TYPE STREQUAL "Release")
     # If a known seed fails, a change broke it. New seeds differ in each run, to find unknown errors.
