@@ -1,4 +1,5 @@
 // Values of rollcall in programs of users: as text for people, and in their own messages.
+#include "cluster/runtime/caf_actors.hpp"
 #include "rollcall/rollcall.hpp"
 #include "rollcall/type_ids.hpp"
 #include "test/support/fixture.hpp"
