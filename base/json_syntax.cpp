@@ -13,25 +13,6 @@ std::optional<unsigned> escaped_code_unit(std::string_view text, std::size_t at)
   return read.ec == std::errc{} && read.ptr == end ? std::optional{unit} : std::nullopt;
 }
 
-std::string_view without_half_pairs(std::string_view text, std::string& space) {
-  const auto leads = [](std::optional<unsigned> x) { return x && *x >= 0xD800 && *x < 0xDC00; };
-  const auto trails = [](std::optional<unsigned> x) { return x && *x >= 0xDC00 && *x < 0xE000; };
-  // Outside of strings, a backslash is an error anyway.
-  for (auto at = text.find('\\'); at < text.size(); at = text.find('\\', at)) {
-    const auto unit = escaped_code_unit(text, at);
-    if (leads(unit) && trails(escaped_code_unit(text, at + 6))) {
-      at += 12;
-    } else if (leads(unit) || trails(unit)) {
-      if (space.empty()) text = space = text;
-      space.replace(at, 6, "\\ufffd");
-      at += 6;
-    } else {
-      at += 2;
-    }
-  }
-  return text;
-}
-
 std::string json_position(std::string_view text, std::size_t at, std::size_t first_line) {
   const auto before = text.substr(0, at);
   const auto line =

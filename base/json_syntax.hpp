@@ -12,10 +12,6 @@ namespace rollcall {
 /// Returns the code unit of the escape \uXXXX at this offset. Requires `at <= text.size()`.
 std::optional<unsigned> escaped_code_unit(std::string_view text, std::size_t at);
 
-/// Replaces each half of a surrogate pair without the other by U+FFFD, an escape of the same
-/// length. Returns `text` itself if there is none; otherwise `space` holds the result.
-std::string_view without_half_pairs(std::string_view text, std::string& space);
-
 /// Returns "line 3, column 7". Columns are characters, as editors count them.
 std::string json_position(std::string_view text, std::size_t at, std::size_t first_line = 1);
 

@@ -10,7 +10,6 @@
 // Pure. Thread-safety: none.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 
 namespace rollcall::cluster {
@@ -46,15 +45,12 @@ public:
   /// Returns how far the running time is behind the steady clock.
   constexpr duration frozen_time() const noexcept { return frozen_; }
 
-  /// Converts a past time of the steady clock, such as one that a peer has given as an age. After
-  /// several freezes, the result for a time before the last one may be too late, but never early.
-  constexpr time_point running_time_at(time_point real) const noexcept {
-    return std::max(real - frozen_, std::min(real, resumed_at_));
-  }
+  /// Returns the running time at which the last freeze ended.
+  constexpr time_point resumed_at() const noexcept { return resumed_at_; }
 
 private:
   time_point last_read_{};
-  time_point resumed_at_ = time_point::min(); ///< It is a running time.
+  time_point resumed_at_ = time_point::min();
   duration frozen_{0};
 };
 

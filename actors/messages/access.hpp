@@ -1,6 +1,7 @@
 // What rollcall's own code and tests can do with public values beyond their public functions.
 #pragma once
 
+#include "host/host.hpp"
 #include "rollcall/cluster.hpp"
 #include "rollcall/subscription.hpp"
 #include "rollcall/tracker.hpp"
@@ -60,10 +61,7 @@ struct damage {
   std::string key;
 };
 
-/// For tests of the audit: flips a bit in the meta of a presence of that topic and key that another
-/// node owns, as bad memory would.
-/// Errors: nopresence if none is held, or its meta is empty.
-/// Thread-safety: none towards threads that read that presence meanwhile.
+/// See `hosting::corrupt_presence`.
 expected<void> flip_a_bit(const tracker&, std::string_view topic, std::string_view key);
 
 /// Some of the keys of a `track_many`. Its error also counts the keys of the earlier pieces.
@@ -84,24 +82,8 @@ struct replica_infos_msg {};
 using replica_infos = std::vector<cluster::replica_info>;
 expected<replica_infos> replicas_of(const tracker&, std::size_t shard);
 
-// -- many changes of leases ---------------------------------------------------
-//
-// In one turn of a shard, for the bridge to Phoenix, which holds a lease for each presence there.
-
-/// Changes of one shard, at most `limits::batch`. They are carried out in the order of the members,
-/// since leases that end make room for new ones.
-struct lease_changes {
-  std::vector<lease> end; ///< leave_reason::ended; those that have ended before are no error
-  std::vector<update_lease_msg> update;
-  std::vector<track_lease_msg> track; ///< published and reported together
-};
-
-/// The reply to each update and track, in their order.
-struct lease_changes_reply {
-  std::vector<expected<update_reply>> updated;
-  std::vector<expected<lease_reply>> tracked;
-};
-
+using hosting::lease_changes;
+using hosting::lease_changes_reply;
 /// Waits for the shard, as the operations of `tracker` do. Errors: those of all operations.
 expected<lease_changes_reply> change_leases(const tracker&, std::size_t shard, lease_changes);
 

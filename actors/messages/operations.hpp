@@ -7,6 +7,7 @@
 
 #include "actors/messages/message_size.hpp"
 #include "actors/messages/work_kind.hpp"
+#include "host/host.hpp"
 
 #include <algorithm>
 
@@ -118,7 +119,7 @@ struct operations {
     row_for<struct add_subscription>      {by_caller, query, rejected, unordered_reply},
     row_for<struct activate_subscription> {by_caller, query, rejected},
     row_for<struct remove_subscription>   {by_caller, query, rejected},
-    row_for<struct lease_changes>         {by_caller, query, rejected},
+    row_for<hosting::lease_changes>       {by_caller, query, rejected},
     row_for<struct replica_infos_msg>     {by_caller, query, rejected},
     row_for<struct await_turn_msg>        {by_caller, query, rejected},
     row_for<struct await_states_msg>      {by_caller, query, rejected},

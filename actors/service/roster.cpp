@@ -5,15 +5,15 @@
 #include "actors/messages/access.hpp"
 #include "actors/messages/call.hpp"
 #include "actors/messages/start_check.hpp"
-#include "actors/service/roster_reads.hpp"
 #include "actors/service/roster_subscribers.hpp"
 #include "actors/service/roster_table.hpp"
 #include "actors/service/unfetched_changes.hpp"
-#include "actors/state/tracker_state.hpp"
 #include "cluster/runtime/own_threads.hpp"
 #include "cluster/runtime/user_code.hpp"
+#include "host/host.hpp"
 
 #include <algorithm>
+#include <array>
 #include <mutex>
 #include <utility>
 
@@ -21,7 +21,6 @@ namespace rollcall {
 
 namespace {
 
-using locked_topic = actors::roster_reads::locked_topic;
 using actors::roster_changes;
 
 /// A database that is down gets few calls, and one that is back is soon noticed.
@@ -90,39 +89,24 @@ roster_entries group(const presence_list& all) {
 }
 
 struct roster::impl {
+  explicit impl(rollcall::tracker t) : tracker(std::move(t)) {}
+
   rollcall::tracker tracker;
   std::shared_ptr<roster_handler> handler; // never null
   selector topics;
   std::shared_ptr<actors::roster_subscribers> subscribers =
       std::make_shared<actors::roster_subscribers>();
   subscription feed; // set before `start` returns, and not used by the callbacks
-  actors::roster_table reported; // only the reporter changes it, with the lock of the topic
-  actors::roster_reads reads;
-  std::mutex mutex; // for `claim`
-  std::weak_ptr<actors::subscription_claim> claim;
-
-  std::uint64_t resyncs_of(std::size_t shard) {
-    const std::lock_guard guard{mutex};
-    const auto found = claim.lock();
-    return found ? found->resyncs.of(shard) : 0;
-  }
+  hosting::reported_view reported{tracker}; // only the reporter changes it
 
   /// Reads the tracker, which may be ahead of the diffs. Without a key, it reads the whole topic.
   roster_entries read(const std::string& topic, const std::optional<std::string>& key) {
     actors::await_complete_list(tracker, topic);
     const auto lists = actors::access::for_own_reads(tracker);
-    const auto list = [&] { return key ? lists.get_by_key(topic, *key) : lists.list(topic); };
-    if (!subscribers->has_topic(topic)) return fetch(topic, group(list()));
-    const auto shard = tracker.shard_of(topic);
-    std::optional<locked_topic> lock{std::in_place, reads, topic};
-    presence_list all;
-    std::uint64_t resyncs = 0;
-    do {
-      resyncs = resyncs_of(shard);
-      all = list();
-    } while (resyncs != resyncs_of(shard));
-    const bool is_recorded = lock->record(key, all, reported.presences_of(topic), resyncs);
-    lock.reset();
+    if (!subscribers->has_topic(topic))
+      return fetch(topic, group(key ? lists.get_by_key(topic, *key) : lists.list(topic)));
+    const auto [all, is_recorded] =
+        hosting::reported_view::list(lists, std::array{&reported}, topic, key);
     if (!is_recorded)
       actors::notify({notice_level::warning, "slow_subscriber", errc::limit_reached,
                       tracker.node_name(), tracker.name(),
@@ -150,11 +134,7 @@ public:
       : roster_(std::move(x)), link_(std::move(link)) {}
   ~reporter() {
     roster_->subscribers->cancel_all();
-    for (const auto& topic : roster_->reported.topics()) {
-      const locked_topic lock{roster_->reads, topic};
-      roster_->reported.erase(topic);
-    }
-    roster_->reads.clear();
+    roster_->reported.clear();
   }
   reporter(const reporter&) = delete;
   reporter& operator=(const reporter&) = delete;
@@ -163,16 +143,15 @@ public:
   void report_state(std::uint32_t shard, const std::vector<presence>& all) {
     const auto& source = roster_->tracker;
     const auto covers = [&](const std::string& topic) { return source.shard_of(topic) == shard; };
-    const auto resync = roster_->resyncs_of(shard);
     unfetched_.erase_topics(covers); // The differences below include them.
+    auto net = roster_->reported.diff_to(shard, all);
     std::map<std::string, roster_changes> changes;
-    for (auto& one : roster_->reported.diff_to(all, covers)) std::swap(changes[one.topic].net, one);
-    for (const auto& topic : roster_->reads.topics()) {
-      if (!covers(topic)) continue;
-      auto& [net, undone] = changes[topic];
-      net.topic = topic;
-      undone = locked_topic{roster_->reads, topic}.undone(resync, source.list(topic), net);
+    for (auto& one : roster_->reported.undone(shard, net)) {
+      auto& to = changes[one.topic];
+      to.net.topic = one.topic;
+      to.undone = std::move(one);
     }
+    for (auto& one : net) std::swap(changes[one.topic].net, one);
     for (const auto& [topic, one] : changes) report_or_hold(one.net, one.undone);
   }
 
@@ -186,8 +165,8 @@ private:
   static bool is_empty(const topic_diff& x) { return x.joins.empty() && x.leaves.empty(); }
 
   topic_diff without_unfetched_keys(const topic_diff& x) {
-    const locked_topic lock{roster_->reads, x.topic};
-    return unfetched_.pass(x, [&lock](const ref& id) { return lock.has(id); });
+    const auto listed = roster_->reported.listed_early(x);
+    return unfetched_.pass(x, [&listed](const ref& id) { return listed.contains(id); });
   }
 
   void report_or_hold(const topic_diff& x, const topic_diff& undone = {}) {
@@ -251,12 +230,7 @@ private:
       changes = fetch(x);
     };
     if (!roster_->call_or_log("fetch of a roster", fetch_all)) return false;
-    {
-      locked_topic lock{roster_->reads, x.topic};
-      roster_->reported.apply(x);
-      lock.forget(x);
-      lock.forget(undone);
-    }
+    roster_->reported.apply(x, undone);
     for (const auto& one : with_undone) tell_subscribers(one);
     if (is_empty(x)) return true;
     if (is_empty(undone)) tell_subscribers(changes);
@@ -275,9 +249,8 @@ private:
 expected<roster> roster::start(rollcall::tracker t, std::shared_ptr<roster_handler> handler,
                                selector topics) {
   roster result;
-  result.impl_ = std::make_shared<impl>();
+  result.impl_ = std::make_shared<impl>(std::move(t));
   auto& x = *result.impl_;
-  x.tracker = std::move(t);
   x.handler = handler ? std::move(handler) : std::make_shared<roster_handler>();
   x.topics = topics;
   if (const auto thrown = call_user_code([&] { x.handler->init(); }))
@@ -295,9 +268,7 @@ expected<roster> roster::start(rollcall::tracker t, std::shared_ptr<roster_handl
   }
   if (!feed) return feed.error();
   x.feed = *feed;
-  const auto claims = actors::access::state_of(x.tracker)->subscriptions().find({}, feed->id());
-  const std::lock_guard guard{x.mutex};
-  if (claims && !claims->empty()) x.claim = claims->front();
+  x.reported.attach(*feed);
   return result;
 }
 

@@ -1,8 +1,4 @@
-// The changes that a roster's lists have shown before its diffs.
-//
-// A roster that falls behind skips the changes that undid each other. A view that has listed the
-// topic between two such changes must still get the second one. A subscriber that only applies
-// diffs then needs the first one, too.
+// The changes that lists have shown before the diffs. It is a part of `hosting::reported_view`.
 //
 // Thread-safety: any thread. Each topic has its own lock.
 #pragma once

@@ -4,7 +4,6 @@
 // its keys again, would wait for its own drain to expire.
 #pragma once
 
-#include "actors/messages/drained.hpp"
 #include "rollcall/tracker.hpp"
 
 #include <cstddef>
@@ -12,7 +11,7 @@
 
 namespace rollcall::actors {
 
-/// `missing_drained` for one shard.
+/// `hosting::missing_drained` for one shard.
 struct await_drained_msg {};
 expected<std::string> missing_drained(const tracker&, std::size_t shard);
 

@@ -74,10 +74,6 @@ actors::make_start_check(tracker t, cluster_node n, millis alone_after, without_
   };
 }
 
-void actors::stop_holding_calls(const tracker& t) {
-  access::state_of(t)->readiness().set_ready(millis{0});
-}
-
 void actors::await_complete_list(const tracker& t, const std::string& topic) {
   if (!t || known_stage(*access::state_of(t)) != held_calls::stage::starting) return;
   const auto reply = (t.*access::ask<count_reply, count_msg>())(count_msg{topic});

@@ -3,7 +3,6 @@
 #include "cluster/caf/openssl_use.hpp"
 #include "cluster/caf/tls_identity.hpp"
 #include "cluster/wire/packet.hpp"
-#include "rollcall/story.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -35,28 +34,10 @@ tls_lifetime::time time_of(const ASN1_TIME* x) {
   return tls_lifetime::time{std::chrono::seconds{::timegm(&parts)}};
 }
 
-std::string date(tls_lifetime::time x) {
-  return wall_text(std::chrono::milliseconds{x.time_since_epoch()}.count());
-}
-
 } // namespace
 
-tls_lifetime::tls_lifetime(std::string name, const X509* x)
-    : what(std::move(name)),
-      begins(time_of(X509_get0_notBefore(x))),
-      ends(time_of(X509_get0_notAfter(x))) {}
-
-std::string tls_lifetime::invalid(time now) const {
-  if (now < begins) return "is not valid before " + date(begins);
-  if (now >= ends) return "has expired on " + date(ends);
-  return {};
-}
-
-std::string tls_lifetime::warning(time now) const {
-  if (const auto why = invalid(now); !why.empty()) return what + " " + why;
-  const auto soon = std::min<time::duration>(std::chrono::hours{30 * 24}, (ends - begins) / 3);
-  if (now < ends - soon) return {};
-  return what + " expires on " + date(ends) + ": renew it; the new file is loaded automatically";
+tls_lifetime lifetime_of(std::string what, const X509* x) {
+  return {std::move(what), time_of(X509_get0_notBefore(x)), time_of(X509_get0_notAfter(x))};
 }
 
 namespace {
@@ -438,13 +419,13 @@ std::vector<tls_lifetime> check_dates(const tls_options& tls, const certificates
                                       const shared_certificates& authorities) {
   const auto now = tls_lifetime::now();
   std::vector<tls_lifetime> all;
-  all.emplace_back(named("certificate", tls.certificate), chain.front().get());
+  all.push_back(lifetime_of(named("certificate", tls.certificate), chain.front().get()));
   if (now < all.front().begins)
     refuse_tls(all.front().what + " is not valid yet: wait, or correct the clock of this host");
   if (const auto why = all.front().invalid(now); !why.empty())
     refuse_tls(all.front().what + " " + why + ": issue a new certificate");
   const auto add = [&](const auto& x, const std::string& path) {
-    all.emplace_back("the CA \"" + subject_of(x.get()) + "\" in \"" + path + "\"", x.get());
+    all.push_back(lifetime_of("the CA \"" + subject_of(x.get()) + "\" in \"" + path + "\"", x.get()));
     return all.back().invalid(now);
   };
   for (std::size_t i = 1; i < chain.size(); ++i) add(chain[i], tls.certificate);

@@ -16,6 +16,7 @@
 
 #include "base/file_watch.hpp"
 #include "base/log_throttle.hpp"
+#include "base/tls_lifetime.hpp"
 #include "rollcall/cluster_limits.hpp"
 
 #include <atomic>
@@ -37,23 +38,8 @@ struct X509_crl_st;
 
 namespace rollcall::cluster {
 
-// -- dates of certificates ----------------------------------------------------
-//
-// When a certificate ends, and the warning before that. Pure.
-
-struct tls_lifetime {
-  using time = std::chrono::sys_seconds; // some certificates end in the year 9999
-  std::string what;                      ///< `the certificate in "a.pem"`
-  time begins, ends;
-
-  tls_lifetime(std::string what, const x509_st*);
-  static time now() { return floor<std::chrono::seconds>(std::chrono::system_clock::now()); }
-  /// Returns "has expired on ..." or "is not valid before ..."; empty if it is valid now.
-  std::string invalid(time now) const;
-  /// Returns a warning if it is invalid or ends soon: in 30 days, or in the last third of a shorter
-  /// life. Else returns an empty text.
-  std::string warning(time now) const;
-};
+/// Reads the dates of a certificate.
+tls_lifetime lifetime_of(std::string what, const x509_st*);
 
 // -- certificates, contexts, sessions -----------------------------------------
 

@@ -13,7 +13,7 @@
 #include "cli/process/interrupt.hpp"
 #include "cli/process/thread_limit.hpp"
 #include "cli/settings/environment.hpp"
-#include "cluster/runtime/caf_system.hpp"
+#include "host/host.hpp"
 #include "json/writer.hpp"
 #include "rollcall/cluster.hpp"
 #include "rollcall/config.hpp"
@@ -117,7 +117,7 @@ void reload(const cluster_node& node, bool tls, const companion& beside) {
 /// timeout on, CAF 0.17 may fail a `remote_actor` call, since it checks before the handshake arrives.
 void turn_off_caf_heartbeats(config& cfg) {
   for (const auto* key : {"middleman.heartbeat-interval", "middleman.connection-timeout"})
-    compat::set_config(cfg, compat::config_key(key), caf::timespan{0});
+    cfg.set(hosting::caf_option(key), caf::timespan{0});
 }
 
 /// Returns true if the log shall be JSON, as far as it can be known before the options are read: what
@@ -198,8 +198,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
   config cfg;
   if (auto why = load(cfg, o.tls)) return start_failed(why);
   turn_off_caf_heartbeats(cfg);
-  compat::set_config(cfg, compat::config_key("scheduler.max-threads"),
-                     static_cast<std::int64_t>(scheduler_threads(o.tracker.pool_size)));
+  cfg.set(hosting::caf_option("scheduler.max-threads"),
+          static_cast<std::int64_t>(scheduler_threads(o.tracker.pool_size)));
   caf::actor_system system(cfg);
   auto node = start_cluster(system, o.cluster);
   if (!node) return start_failed(node.error());

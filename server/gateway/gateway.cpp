@@ -1,14 +1,8 @@
 #include "rollcall/gateway.hpp"
 
-#include "actors/callbacks/notices.hpp"
-#include "actors/messages/access.hpp"
-#include "actors/state/node_state.hpp"
-#include "actors/state/tracker_state.hpp"
 #include "base/address.hpp"
 #include "base/file_watch.hpp"
 #include "base/platform.hpp"
-#include "cluster/runtime/caf_system.hpp"
-#include "cluster/runtime/system_end.hpp"
 #include "gateway/api/rest.hpp"
 #include "gateway/api/rest_bans.hpp"
 #include "gateway/api/rest_events.hpp"
@@ -30,6 +24,7 @@
 #include "gateway/shell/peer_links.hpp"
 #include "gateway/shell/publisher_credit.hpp"
 #include "gateway/transport/long_poll.hpp"
+#include "host/host.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
@@ -74,15 +69,6 @@ std::size_t allow_many_files() {
   ::setrlimit(RLIMIT_NOFILE, &files);
   const std::size_t all = files.rlim_cur;
   return all - std::min<std::size_t>(all / 2, 256 + for_operators);
-}
-
-/// A gateway stops neither its tracker nor its node. So its handles must not count as those of the
-/// program, or a tracker that the program has forgotten would hang the exit without a notice.
-void make_handles_uncounted(tracker& t, cluster_node& node) {
-  using actors::access;
-  if (auto* state = access::state_of(t)) t = access::make_tracker(state->shared_from_this());
-  if (const auto& state = access::state_of(node))
-    node = access::make_node(state->shared_from_this());
 }
 
 } // namespace
@@ -151,14 +137,14 @@ struct server::impl {
   /// Returns why a certificate must not replace the one in use; empty if it may.
   static std::string unusable(const https& x) {
     if (x.wrong || !x.lifetime) return x.wrong.message;
-    const auto why = x.lifetime->invalid(cluster::tls_lifetime::now());
+    const auto why = x.lifetime->invalid(tls_lifetime::now());
     return why.empty() ? why : x.lifetime->what + " " + why + ": make a new one";
   }
 
   /// Tells what an operator should correct, each text once a day.
   void warn() {
     warn_at = std::chrono::steady_clock::now() + std::chrono::hours{1};
-    const auto now = cluster::tls_lifetime::now();
+    const auto now = tls_lifetime::now();
     const auto& verifier = shared.callers.verifier;
     for (const auto& text : {verifier ? verifier->warning() : std::string{},
                              tls.lifetime ? tls.lifetime->warning(now) : std::string{}})
@@ -166,7 +152,7 @@ struct server::impl {
   }
 
   void tell(const std::string& text) {
-    if (!text.empty() && warned.news(text, cluster::tls_lifetime::now())) shared.warn(text);
+    if (!text.empty() && warned.news(text, tls_lifetime::now())) shared.warn(text);
   }
 
   /// Keys of identity providers change, and a program or a volume writes them into the file.
@@ -331,11 +317,11 @@ struct server::impl {
       if (now >= warn_at) warn();
       shared.check_retiring();
       if (system_ends->exchange(false)) // It waits for the actor of `peer_links`.
-        actors::notify({notice_level::warning, "forgotten", errc::none, shared.tracker.node_name(),
-                        shared.tracker.name(),
-                        "this gateway is still running, so the actor system cannot shut down: "
-                        "call stop() first, or declare the gateway after the actor system",
-                        true});
+        hosting::notify({notice_level::warning, "forgotten", errc::none, shared.tracker.node_name(),
+                         shared.tracker.name(),
+                         "this gateway is still running, so the actor system cannot shut down: "
+                         "call stop() first, or declare the gateway after the actor system",
+                         true});
       if ((shared.callers.verifier || tls.context) && ++sweeps % sweeps_between_looks == 0)
         asio::post(shared.blocking, [this] {
           const std::lock_guard one_at_a_time{reading_files};
@@ -579,8 +565,8 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   options.max_connections = std::min(options.max_connections, allow_many_files());
   auto files = impl::read_files(options);
   if (!files) return std::move(files.error());
-  make_handles_uncounted(t, node);
-  t = actors::access::for_own_reads(std::move(t));
+  t = hosting::borrow(t); // A gateway stops neither its tracker nor its node.
+  node = hosting::borrow(node);
   auto x = std::make_unique<impl>(std::move(options), t, std::move(node));
   auto& c = x->shared;
   x->use(std::move(*files));
@@ -594,10 +580,8 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   }
   if (const auto wrong = c.restore_bans()) return make_error(wrong.code, wrong.message);
   if (auto error = x->listen()) return error;
-  const compat::caller_thread mine;
-  const auto postponed_end = cluster::postpone_system_end(system);
-  if (postponed_end)
-    x->system_end_watch = cluster::at_system_end(system, [ends = x->system_ends] { *ends = true; });
+  const hosting::spawn_scope spawning{system};
+  x->system_end_watch = spawning.at_system_end([ends = x->system_ends] { *ends = true; });
   auto links = peer_links::start(system, t, c.cluster, c);
   if (!links) return links.error();
   c.links = std::move(*links);

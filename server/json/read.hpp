@@ -33,6 +33,10 @@ read_json(std::string_view text, std::size_t max_depth, std::size_t first_line =
 /// time of `read_json`. Half of a surrogate pair is an error here.
 bool is_json(std::string_view text, std::size_t max_depth);
 
+/// Replaces each half of a surrogate pair without the other by U+FFFD, an escape of the same
+/// length. Returns `text` itself if there is none; otherwise `space` holds the result.
+std::string_view without_half_pairs(std::string_view text, std::string& space);
+
 /// Returns false if the value contains a number that JSON text cannot hold. Depending on its
 /// version, Boost serializes such a number as invalid JSON or as another value.
 bool is_finite(const boost::json::value&);

@@ -305,7 +305,7 @@ bool mirror::carry_out(work todo, bool again) {
   bool answered = true;
   work rest;
   for (auto& [shard, x] : todo) {
-    const auto done = actors::change_leases(tracker_, shard, std::move(x.changes));
+    const auto done = hosting::change_leases(tracker_, shard, std::move(x.changes));
     answered = answered && done;
     for (std::size_t i = 0; i < x.updated.size(); ++i) {
       if (done && done->updated[i]) continue;

@@ -7,7 +7,7 @@
 // could not be made (a shard was restarting, a table was full) is retried every second.
 #pragma once
 
-#include "actors/messages/access.hpp"
+#include "host/host.hpp"
 #include "phoenix/remote_slice.hpp"
 #include "rollcall/tracker.hpp"
 
@@ -78,7 +78,7 @@ private:
 
   /// Changes of leases, and the ids of their presences.
   struct shard_work {
-    actors::lease_changes changes;
+    hosting::lease_changes changes;
     std::vector<std::uint64_t> updated, tracked;
   };
   using work = std::map<std::uint32_t, shard_work>; ///< by shard

@@ -1,7 +1,7 @@
 #include "phoenix/server.hpp"
 
-#include "actors/messages/access.hpp"
 #include "base/log_throttle.hpp"
+#include "host/host.hpp"
 #include "phoenix/bridge.hpp"
 #include "phoenix/bridge_list.hpp"
 #include "phoenix/erlang_cluster.hpp"
@@ -38,9 +38,9 @@ std::uint32_t new_creation() { return static_cast<std::uint32_t>(wall_us() / 100
 
 class server::impl {
 public:
-  impl(tracker t, const cluster_node& node, const phoenix_options& o, std::string cookie,
+  impl(const tracker& t, const cluster_node& node, const phoenix_options& o, std::string cookie,
        server_events on)
-      : tracker_(actors::access::for_own_reads(std::move(t))),
+      : tracker_(hosting::borrow(t)),
         options_(o),
         cookie_(std::move(cookie)),
         on_(std::move(on)),

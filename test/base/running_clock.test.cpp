@@ -41,15 +41,5 @@ TEST_CASE("running time passes in a process that runs for only a moment in each 
   CHECK(x.read_after(1s) > 8s);
 }
 
-TEST_CASE("a past real time keeps its place before, in or after a freeze") {
-  observed_clock x;
-  x.read_after(300ms);
-  x.read_after(10s);
-  x.read_after(300ms);
-  CHECK(x.clock.running_time_at(x.start + 100ms) == x.start + 100ms);
-  CHECK(x.clock.running_time_at(x.start + 5s) == x.start + 305ms);
-  CHECK(x.clock.running_time_at(x.real - 100ms) == x.start + 505ms);
-}
-
 } // namespace
 } // namespace running_time

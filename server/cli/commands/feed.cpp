@@ -1,11 +1,9 @@
 #include "cli/commands/feed.hpp"
 
-#include "actors/messages/access.hpp"
-#include "actors/state/tracker_state.hpp"
-#include "actors/subscriptions/combined_diff.hpp"
+#include "cli/commands/answers.hpp"
+#include "host/host.hpp"
 #include "json/names.hpp"
 #include "json/writer.hpp"
-#include "cli/commands/answers.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -14,8 +12,6 @@
 namespace rollcall::tool {
 
 namespace {
-
-using locked_topic = actors::roster_reads::locked_topic;
 
 std::string diff_line(const topic_diff& d) {
   json_writer out;
@@ -33,23 +29,13 @@ bool selects(const selector& x, const std::string& topic) {
 }
 
 /// Returns them in order of topic and key.
-std::vector<presence> presences_in(const actors::roster_table& table,
+std::vector<presence> presences_in(const hosting::reported_view& table,
                                    const std::vector<std::string>& topics) {
   std::vector<presence> result;
   for (const auto& topic : topics)
     for (const auto& [key, all] : table.presences_of(topic))
       for (const auto& x : all) result.push_back({topic, key, x.who, x.meta, x.ref, x.prev_ref});
   return result;
-}
-
-/// Returns the changes from `before` to `now`, by topic.
-diff difference(std::vector<presence> before, std::vector<presence> now) {
-  for (auto* state : {&before, &now})
-    std::sort(state->begin(), state->end(), [](const presence& a, const presence& b) {
-      return std::tie(a.topic, a.key, a.ref) < std::tie(b.topic, b.key, b.ref);
-    });
-  return actors::diff_between(before, now,
-                              [](const presence&, bool) { return leave_reason::untracked; });
 }
 
 } // namespace
@@ -70,17 +56,15 @@ subscription_callbacks feed::callbacks(const std::shared_ptr<feed>& self) {
 
 bool feed::answer(const arguments& to, const subscription& from,
                   std::chrono::milliseconds timeout) {
-  const auto claims = actors::access::state_of(tracker_)->subscriptions().find({}, from.id());
+  told_.attach(from);
   std::unique_lock lock(mutex_);
-  if (claims && !claims->empty()) claim_ = claims->front();
   const bool all = complete_.wait_for(lock, timeout, [this] {
     return std::all_of(parts_.begin(), parts_.end(), [](const part& x) { return x.complete; });
   });
   if (!all) return false;
   std::map<std::string, std::vector<presence>> topics;
   if (what_.what == selection::topic) topics[what_.text]; // present even if the topic is empty
-  for (const auto& x : parts_)
-    for (const auto& topic : x.told.topics()) topics[topic] = presences_in(x.told, {topic});
+  for (const auto& topic : told_.topics()) topics[topic] = presences_in(told_, {topic});
   auto out = begin_answer(to);
   out.key("presences").open('{');
   for (auto& [topic, presences] : topics) {
@@ -107,7 +91,11 @@ void feed::state(std::uint32_t shard, const std::vector<presence>& presences) {
   std::lock_guard guard(mutex_);
   if (closed_ || shard >= parts_.size()) return;
   auto& x = parts_[shard];
-  const auto missed = [&] { return difference(presences_in(x.told, x.told.topics()), presences); };
+  const auto missed = [&] {
+    auto topics = told_.topics();
+    std::erase_if(topics, [&](const auto& topic) { return tracker_.shard_of(topic) != shard; });
+    return hosting::diff_between(presences_in(told_, topics), presences);
+  };
   auto changes = missed();
   if (tell_undone(shard, changes)) changes = missed();
   for (const auto& d : changes) tell(shard, d);
@@ -117,25 +105,16 @@ void feed::state(std::uint32_t shard, const std::vector<presence>& presences) {
   complete_.notify_all();
 }
 
-std::uint64_t feed::resyncs_of(std::size_t shard) const {
-  const auto claim = claim_.lock();
-  return claim ? claim->resyncs.of(shard) : 0;
-}
-
 bool feed::tell_undone(std::uint32_t shard, const diff& changes) {
-  auto& x = parts_[shard];
-  for (const auto& d : changes) locked_topic{x.reads, d.topic}.forget(d);
   bool has_told = false;
-  for (const auto& topic : x.reads.topics()) {
-    const auto undone =
-        locked_topic{x.reads, topic}.undone(resyncs_of(shard), tracker_.list(topic), {});
-    locked_topic{x.reads, topic}.forget(undone);
-    auto before = presences_in(x.told, {topic}), shown = before;
+  for (const auto& undone : told_.undone(shard, changes)) {
+    told_.apply({undone.topic, {}, {}}, undone);
+    auto before = presences_in(told_, {undone.topic}), shown = before;
     std::erase_if(shown, [&](const presence& p) {
       return std::ranges::binary_search(undone.leaves, p.ref, {}, &presence::ref);
     });
     shown.insert(shown.end(), undone.joins.begin(), undone.joins.end());
-    for (const auto& d : difference(std::move(before), std::move(shown))) {
+    for (const auto& d : hosting::diff_between(std::move(before), std::move(shown))) {
       tell(shard, d);
       has_told = true;
     }
@@ -151,9 +130,8 @@ void feed::changed(std::uint32_t shard, const diff& changes) {
 
 void feed::tell(std::uint32_t shard, const topic_diff& d) {
   auto& x = parts_[shard];
-  x.told.apply(d);
+  told_.apply(d);
   if ((x.sizes[d.topic] += d.joins.size() - d.leaves.size()) == 0) x.sizes.erase(d.topic);
-  locked_topic{x.reads, d.topic}.forget(d);
   x.counted.erase(d.topic);
   if (answered_) out_.write(diff_line(d));
 }
@@ -171,23 +149,10 @@ live_read::live_read(const tracker& from, const std::vector<feed*>& all,
 }
 
 presence_list live_read::list(const std::optional<std::string>& key) {
-  const auto& topic = topic_.value();
-  const auto shard = tracker_.shard_of(topic);
-  const auto resyncs = [&] {
-    std::vector<std::uint64_t> result;
-    for (const auto* x : feeds_) result.push_back(x->resyncs_of(shard));
-    return result;
-  };
-  for (;;) {
-    const auto before = resyncs();
-    auto all = key ? tracker_.get_by_key(topic, *key) : tracker_.list(topic);
-    if (before != resyncs()) continue; // It is unknown whether that state is older than the list.
-    for (std::size_t i = 0; i < feeds_.size(); ++i) {
-      auto& x = feeds_[i]->parts_[shard];
-      locked_topic{x.reads, topic}.record(key, all, x.told.presences_of(topic), before[i]);
-    }
-    return all;
-  }
+  std::vector<hosting::reported_view*> views;
+  views.reserve(feeds_.size());
+  for (auto* x : feeds_) views.push_back(&x->told_);
+  return hosting::reported_view::list(tracker_, views, topic_.value(), key).presences;
 }
 
 std::size_t live_read::count() {

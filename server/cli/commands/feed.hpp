@@ -5,7 +5,7 @@
 // as a diff, so a driver only has to handle diffs.
 //
 // A command such as `list` reads the tracker, which is ahead of the feed. If it has shown a change
-// that a later state has undone, the feed reports both (roster_reads.hpp).
+// that a later state has undone, the feed reports both (`hosting::reported_view`).
 //
 // Backpressure: the callbacks of the subscription block here while our output is not read. The
 // shard then treats the feed as a slow subscriber, and sends the state in place of the diffs
@@ -14,12 +14,9 @@
 // Threads: callbacks in a thread for callbacks, all other functions in the session.
 #pragma once
 
-#include "actors/service/roster_reads.hpp"
-#include "actors/service/roster_table.hpp"
 #include "cli/commands/arguments.hpp"
 #include "cli/output/line_output.hpp"
-#include "rollcall/subscription.hpp"
-#include "rollcall/tracker.hpp"
+#include "host/host.hpp"
 
 #include <chrono>
 #include <condition_variable>
@@ -31,10 +28,6 @@
 #include <set>
 #include <string>
 #include <vector>
-
-namespace rollcall::actors {
-struct subscription_claim;
-}
 
 namespace rollcall::tool {
 
@@ -54,8 +47,6 @@ public:
 private:
   friend class live_read;
 
-  /// Returns the number of states that the shard has taken in place of diffs.
-  std::uint64_t resyncs_of(std::size_t shard) const;
   /// Reports the changes that a command has shown, and that are not among these changes up to a new
   /// state. Returns false if there are none.
   bool tell_undone(std::uint32_t shard, const diff&);
@@ -66,9 +57,7 @@ private:
 
   struct part {
     bool complete = false; ///< its first state was received
-    actors::roster_table told;
-    std::map<std::string, std::size_t> sizes; ///< of the topics in `told`
-    actors::roster_reads reads;
+    std::map<std::string, std::size_t> sizes; ///< of its topics in `told_`
     /// The topics for which a command has shown another size, and that have had no diff since.
     std::set<std::string> counted;
   };
@@ -76,7 +65,7 @@ private:
   line_output& out_;
   const tracker tracker_;
   const selector what_;
-  std::weak_ptr<actors::subscription_claim> claim_;
+  hosting::reported_view told_{tracker_};
   std::mutex mutex_;
   std::condition_variable complete_;
   bool answered_ = false, closed_ = false;

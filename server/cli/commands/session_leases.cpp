@@ -1,7 +1,7 @@
 // The operations on leases.
 #include "cli/commands/answers.hpp"
-#include "cluster/runtime/process_clock.hpp"
 #include "cli/commands/session.hpp"
+#include "host/host.hpp"
 
 #include <chrono>
 #include <set>
@@ -36,7 +36,7 @@ session::outcome session::track_lease(arguments& in) {
     return to_refusal(errc::already_tracked);
   auto tracked = tracker_.track_lease(topic, key, data, *ttl);
   if (!tracked) return to_refusal(tracked.error());
-  const auto now = cluster::process_clock::now();
+  const auto now = hosting::process_clock::now();
   leases_.add(name, topic, key, {tracked->lease, *ttl, now + *ttl}, now);
   out_.write(begin_answer(in).member("ref", to_string(tracked->ref)).close('}').take());
   return std::nullopt;
@@ -96,7 +96,7 @@ session::outcome session::renew(arguments& in) {
   auto done = tracker_.renew(which, ttl);
   if (!done) return to_refusal(done.error());
   const std::set<lease> missing(done->missing.begin(), done->missing.end());
-  const auto count = leases_.renewed(names, missing, ttl, cluster::process_clock::now());
+  const auto count = leases_.renewed(names, missing, ttl, hosting::process_clock::now());
   out_.write(begin_answer(in).member("renewed", count).close('}').take());
   return std::nullopt;
 }

@@ -1,8 +1,8 @@
 // The operations on the node: cluster, counters, subscriptions, the end.
-#include "actors/messages/access.hpp"
 #include "base/text.hpp"
 #include "cli/commands/answers.hpp"
 #include "cli/commands/session.hpp"
+#include "host/host.hpp"
 
 #include <chrono>
 
@@ -85,7 +85,7 @@ session::outcome session::flip_a_bit(arguments& in) {
                    "this op corrupts data: start the node with --test-ops to allow it"};
   const auto topic = in.text("topic"), key = in.text("key");
   if (!in.ok()) return in.problem();
-  auto done = actors::flip_a_bit(tracker_, topic, key);
+  auto done = hosting::corrupt_presence(tracker_, topic, key);
   return done ? ok(in) : outcome{to_refusal(done.error())};
 }
 

@@ -1,9 +1,9 @@
 // The operations on presences, and the table of all.
-#include "actors/messages/access.hpp"
 #include "base/presence_rules.hpp"
-#include "json/names.hpp"
 #include "cli/commands/answers.hpp"
 #include "cli/commands/session.hpp"
+#include "host/host.hpp"
+#include "json/names.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -80,9 +80,9 @@ session::outcome session::track_many(arguments& in) {
     std::vector<std::string> keys;
     keys.reserve(static_cast<std::size_t>(n));
     for (std::int64_t i = 0; i < n; ++i) keys.push_back("k" + std::to_string(first + done + i));
-    const auto tracked = actors::track_next_piece(
-        tracker_, {{std::get<caf::actor>(who).address(), topic, std::move(keys), data},
-                   static_cast<std::uint64_t>(done)});
+    const auto tracked = hosting::track_more(
+        tracker_, {std::get<caf::actor>(who).address(), topic, std::move(keys), data},
+        static_cast<std::uint64_t>(done));
     if (!tracked) return to_refusal(tracked.error());
     done += static_cast<std::int64_t>(tracked->count);
     if (interrupted_() && done < count)

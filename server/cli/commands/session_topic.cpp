@@ -1,8 +1,7 @@
 // Operations on a topic: dispatch, resolve, why.
-#include "actors/messages/access.hpp"
-#include "cluster/mesh/waiter.hpp"
 #include "cli/commands/answers.hpp"
 #include "cli/commands/session.hpp"
+#include "host/host.hpp"
 
 namespace rollcall::tool {
 
@@ -14,12 +13,13 @@ session::outcome session::dispatch(arguments& in) {
   if (!topic.empty())
     if (auto why = await_peers()) return why;
   const auto held = std::make_shared<std::optional<line_output::releaser>>();
-  const auto delay = cluster::make_waiter([held] {
+  const auto release = [held](void*) {
     if (*held) (**held)();
-  });
+  };
+  const std::shared_ptr<void> delay{held.get(), release};
   // The message type of stand-ins: see stand_ins.
-  auto sent = actors::dispatch_promptly(
-      tracker_, {{topic, caf::make_message(topic, std::move(text))}, delay});
+  auto sent =
+      hosting::dispatch_now(tracker_, {topic, caf::make_message(topic, std::move(text))}, delay);
   if (!sent) return to_refusal(sent.error());
   delayed_reply_.emplace(held->emplace(out_.hold(begin_answer(in)
                                                      .member("nodes", sent->nodes)

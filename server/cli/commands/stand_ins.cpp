@@ -1,9 +1,9 @@
 #include "cli/commands/stand_ins.hpp"
 
-#include "cluster/runtime/caf_actors.hpp"
+#include "cli/output/log.hpp"
+#include "host/host.hpp"
 #include "json/names.hpp"
 #include "json/writer.hpp"
-#include "cli/output/log.hpp"
 
 #include <chrono>
 #include <future>
@@ -32,7 +32,7 @@ caf::behavior printer(caf::event_based_actor*, std::function<void(const std::str
 caf::behavior stand_in(caf::event_based_actor* self, std::string member, caf::actor printer,
                        counter waiting) {
   // CAF would write the message itself to stderr, between the lines of the log.
-  compat::set_default_handler(self, [member](const caf::message&) {
+  hosting::on_unexpected_message(*self, [member] {
     log_seldom(log_level::warning, "message_lost",
                {{"why", "a program sent {" + member
                             + "} a message of an unsupported type: send two std::string values, "

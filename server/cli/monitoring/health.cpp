@@ -1,13 +1,9 @@
 #include "cli/monitoring/health.hpp"
 
-#include "actors/messages/access.hpp"
-#include "actors/shard/held_calls.hpp"
-#include "actors/state/node_state.hpp"
-#include "actors/state/tracker_state.hpp"
 #include "cli/commands/answers.hpp"
 #include "cli/monitoring/process_figures.hpp"
 #include "cli/output/log.hpp"
-#include "cluster/caf/tls.hpp"
+#include "host/host.hpp"
 #include "rollcall/metrics.hpp"
 #include "rollcall/version.hpp"
 
@@ -26,19 +22,6 @@ http_answer failed(const caf::error& why) {
   json_writer out;
   out.open('{').member("error", to_string(code_of(why))).member("message", text_of(why)).close('}');
   return {503, out.take()};
-}
-
-/// Returns how many changes are missing in the journal file of the tracker.
-std::uint64_t lost_records(const tracker& t) {
-  const auto* file = actors::access::state_of(t)->journal();
-  return file == nullptr ? 0 : file->lost();
-}
-
-/// Returns null if the node does not use TLS.
-std::shared_ptr<const cluster::tls_source> tls_files_of(const cluster_node& node) {
-  const auto& state = actors::access::state_of(node);
-  const std::lock_guard guard{state->mutex};
-  return state->tls;
 }
 
 /// Returns how many seeds have no link. A seed that is this node itself is not in the list of
@@ -104,7 +87,7 @@ std::string health::find_missing() {
 
 /// Says once a minute that the journal lacks changes, as long as their number grows.
 void health::report_journal_losses() {
-  const auto lost = lost_records(tracker_);
+  const auto lost = hosting::facts_of(tracker_, node_).lost_journal_records;
   if (std::exchange(reported_losses_, lost) == lost) return;
   log_seldom(log_level::warning, "journal_lost",
              {{"file", tracker_.options().journal_file},
@@ -114,8 +97,8 @@ void health::report_journal_losses() {
 }
 
 void health::report_renewals() {
-  const auto files = tls_files_of(node_);
-  const auto count = files == nullptr ? 0 : files->renewals();
+  const auto files = hosting::facts_of(tracker_, node_).tls;
+  const auto count = files ? files->renewals : 0;
   if (std::exchange(reported_renewals_, count) < count)
     log_line(log_level::info, "tls_reloaded", {{"name", node_.name()}});
 }
@@ -124,7 +107,7 @@ void health::retire() { stopping_ = true; }
 
 std::string health::await_peers() {
   std::unique_lock lock{mutex_};
-  changed_.wait_for(lock, actors::held_calls::max_wait, [this] { return missing_.empty(); });
+  changed_.wait_for(lock, hosting::max_call_hold, [this] { return missing_.empty(); });
   return missing_;
 }
 
@@ -228,9 +211,10 @@ std::string health::own_metrics() const {
   if (const auto peers = node_.peers())
     add("rollcall_seeds_without_link", "configured seeds that this node has no link to",
         static_cast<double>(without_link(setup_.seeds, *peers)));
+  const auto facts = hosting::facts_of(tracker_, node_);
   if (!tracker_.options().journal_file.empty()) {
     add("rollcall_journal_lost_total", "changes that are missing from the journal file",
-        static_cast<double>(lost_records(tracker_)));
+        static_cast<double>(facts.lost_journal_records));
     all.back().kind = metric_kind::counter;
   }
   const auto add_expiry = [&](const char* which, std::chrono::sys_seconds when) {
@@ -238,10 +222,9 @@ std::string health::own_metrics() const {
         "earliest expiry of the certificates in use, in Unix time",
         static_cast<double>(when.time_since_epoch().count()), {{"certificate", which}});
   };
-  if (const auto files = tls_files_of(node_)) {
-    const auto context = files->current();
-    add_expiry("node", context->certificate_expiry());
-    add_expiry("ca", context->ca_expiry());
+  if (facts.tls) {
+    add_expiry("node", facts.tls->certificate_expiry);
+    add_expiry("ca", facts.tls->ca_expiry);
   }
   if (const auto when = setup_.https_expiry ? setup_.https_expiry() : std::nullopt)
     add_expiry("https", *when);

@@ -99,7 +99,7 @@ struct listener {
   }
 
   asio::basic_socket_acceptor<any_protocol, gateway::event_loop> acceptor;
-  gateway::loop_timer pause;
+  gateway::real_timer pause;
   const bool is_unix;
   std::size_t open = 0;
   bool waits = false; ///< for a connection to end

@@ -1,7 +1,7 @@
 #include "cli/process/end_guard.hpp"
 
-#include "cluster/caf/gate.hpp"
 #include "cli/output/log.hpp"
+#include "host/host.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -33,7 +33,7 @@ end_guard::~end_guard() {
 void end_guard::no_more_progress() {
   const std::lock_guard guard{mutex_};
   progress_ = nullptr;
-  extension_ = std::max(cluster::shutdown_grace - waited_, 0ns);
+  extension_ = std::max(hosting::shutdown_grace - waited_, 0ns);
 }
 
 void end_guard::run() {

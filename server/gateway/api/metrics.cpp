@@ -1,8 +1,8 @@
 // The counters of a gateway, its tracker and its links, for Prometheus.
 #include "base/lost_nodes.hpp"
 #include "gateway/api/rest.hpp"
+#include "host/host.hpp"
 #include "rollcall/metrics.hpp"
-#include "cluster/runtime/user_code.hpp"
 
 #include <string_view>
 #include <utility>
@@ -83,7 +83,7 @@ void answer_metrics(core& c, const api_request&, const respond& to) {
                  more = c.options.more_metrics]() -> http_reply {
                   // This is not the thread in which `warned` may be called.
                   std::string extra;
-                  if (more && call_user_code([&] { extra = more(); }))
+                  if (more && hosting::call_application([&] { extra = more(); }))
                     extra = "# more_metrics has thrown\n";
                   return {200,
                           own + to_text(metrics_of(t)) + to_text(metrics_of(node))

@@ -38,7 +38,7 @@ struct context {
   /// Returns the time of the steady clock, which includes the freezes of this process.
   instant real_now() const;
   /// Returns the running time of an event whose age another gateway has measured.
-  instant time_of(millis age) const { return env.clock().running_time_at(real_now() - age); }
+  instant time_of(millis age) const { return running_time_at(env.clock(), real_now() - age); }
   /// Every transport asks this before it admits a user. An empty topic asks for a ban from all.
   std::optional<millis> ban_end(std::string_view topic, std::string_view key) const {
     return bans.empty() ? std::nullopt : bans.end_of(topic, key, env.wall_time());

@@ -2,8 +2,6 @@
 // ones take any event loop, at the cost of time and of much more code.
 #pragma once
 
-#include "cluster/runtime/process_clock.hpp"
-
 #include <boost/asio/basic_socket_acceptor.hpp>
 #include <boost/asio/basic_stream_socket.hpp>
 #include <boost/asio/basic_waitable_timer.hpp>
@@ -16,11 +14,6 @@
 namespace rollcall::gateway {
 
 using event_loop = boost::asio::io_context::executor_type;
-using cluster::process_clock;
-/// It counts running time, as `environment::now` does.
-using loop_timer =
-    boost::asio::basic_waitable_timer<process_clock, boost::asio::wait_traits<process_clock>,
-                                      event_loop>;
 using real_timer = boost::asio::basic_waitable_timer<
     std::chrono::steady_clock, boost::asio::wait_traits<std::chrono::steady_clock>, event_loop>;
 using tcp_acceptor = boost::asio::basic_socket_acceptor<boost::asio::ip::tcp, event_loop>;

@@ -1,6 +1,6 @@
 #include "gateway/net/https.hpp"
 
-#include "cluster/caf/tls_identity.hpp"
+#include "host/host.hpp"
 
 #include <openssl/err.h>
 
@@ -12,15 +12,17 @@ https load_https(const std::string& certificate, const std::string& key,
                  const std::string& passphrase) {
   https x;
   try {
-    const auto own = cluster::read_identity(certificate, key, passphrase);
     x.context = std::make_shared<ssl::context>(ssl::context::tls_server);
     x.context->set_options(ssl::context::default_workarounds | ssl::context::no_tlsv1
                            | ssl::context::no_tlsv1_1);
     SSL_CTX_set_options(x.context->native_handle(), SSL_OP_NO_RENEGOTIATION); // see tls_writer
-    cluster::use(x.context->native_handle(), own);
-    x.lifetime.emplace("--http-cert \"" + certificate + "\"", own.chain.front().get());
-  } catch (const cluster::tls_refusal& why) {
-    x.wrong = {errc::bad_tls, "--http-cert, --http-key: " + why.text};
+    if (auto used =
+            hosting::use_certificate(x.context->native_handle(), certificate, key, passphrase)) {
+      used->what = "--http-cert \"" + certificate + "\"";
+      x.lifetime = std::move(*used);
+    } else {
+      x = {nullptr, {}, {errc::bad_tls, "--http-cert, --http-key: " + used.error()}};
+    }
   } catch (const boost::system::system_error& why) {
     x.wrong = {errc::bad_tls, std::string{"no TLS for --http: "} + why.what()};
   }

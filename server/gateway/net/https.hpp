@@ -3,7 +3,7 @@
 // Thread-safety: values.
 #pragma once
 
-#include "cluster/caf/tls.hpp"
+#include "base/tls_lifetime.hpp"
 #include "rollcall/options.hpp"
 
 #include <boost/asio/ssl/context.hpp>
@@ -16,7 +16,7 @@ namespace rollcall::gateway {
 
 struct https {
   std::shared_ptr<boost::asio::ssl::context> context; ///< null: plain HTTP
-  std::optional<cluster::tls_lifetime> lifetime;      ///< of the certificate
+  std::optional<tls_lifetime> lifetime;               ///< of the certificate
   problem wrong;                                      ///< bad_tls
 };
 

@@ -3,7 +3,7 @@
 #include "base/address.hpp"
 #include "base/platform.hpp"
 #include "base/user_file.hpp"
-#include "gateway/net/event_loop.hpp"
+#include "gateway/net/loop_timer.hpp"
 
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/ssl/stream.hpp>

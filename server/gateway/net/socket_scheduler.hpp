@@ -4,7 +4,7 @@
 #pragma once
 
 #include "gateway/load/socket_turns.hpp"
-#include "gateway/net/event_loop.hpp"
+#include "gateway/net/loop_timer.hpp"
 
 namespace rollcall::gateway {
 

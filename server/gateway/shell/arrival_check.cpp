@@ -1,6 +1,6 @@
 #include "gateway/shell/arrival_check.hpp"
 
-#include "actors/messages/drained.hpp"
+#include "host/host.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -48,7 +48,7 @@ std::string arrival_check::advance(const tracker& gateways) {
       return "the node " + met->timed_out.front() + " has not named its gateways yet";
     }
   }
-  what = actors::missing_drained(tracker_);
+  what = hosting::missing_drained(tracker_);
   stage_ = what.empty() ? start_stage::complete : start_stage::synced;
   return what;
 }

@@ -3,9 +3,9 @@
 // Thread-safety: `missing` in any thread, the rest in one thread at a time.
 #pragma once
 
-#include "actors/messages/start_check.hpp"
 #include "gateway/load/request_gate.hpp"
 #include "gateway/shell/options.hpp"
+#include "host/host.hpp"
 
 #include <mutex>
 #include <string>
@@ -19,8 +19,7 @@ public:
   arrival_check(const tracker& t, const cluster_node& node, const gateway_options& options)
       : tracker_(t),
         cluster_(node),
-        readiness_(
-            actors::make_start_check(t, node, options.alone_after, actors::without_seeds::serves)),
+        readiness_(hosting::make_start_check(t, node, options.alone_after)),
         node_(options.unready.target<node_readiness>()) {}
 
   /// Asks the trackers, which blocks for a moment. `gateways`: the tracker of `peer_links`.
@@ -37,7 +36,7 @@ private:
   const tracker tracker_;
   const cluster_node cluster_;
   std::vector<cluster_peer> peers_;
-  std::function<actors::start_progress()> readiness_;
+  std::function<hosting::start_progress()> readiness_;
   const node_readiness* node_; ///< null outside the CLI
   start_stage stage_ = start_stage::alone;
   int introductions_ = 0;    ///< the attempts to meet all gateways that have timed out

@@ -1,7 +1,6 @@
 #include "gateway/shell/cluster_report.hpp"
 
-#include "actors/messages/access.hpp"
-#include "cluster/gossip/gossip.hpp"
+#include "host/host.hpp"
 #include "json/cluster.hpp"
 
 #include <algorithm>
@@ -41,10 +40,8 @@ presence_counts count_presences(const tracker& t, std::size_t all, const node_st
   if (!result.by_node) return result;
   // The topics that only a down node had are not listed, so its presences are counted by the
   // shards.
-  for (std::size_t shard = 0; shard < t.pool_size(); ++shard)
-    if (const auto replicas = actors::replicas_of(t, shard))
-      for (const auto& x : *replicas)
-        if (is_down(x.id.name)) result.of[x.id.name] += x.presences;
+  result.of = hosting::presences_by_node(t);
+  std::erase_if(result.of, [&](const auto& entry) { return !is_down(entry.first); });
   std::vector<std::size_t> keys;
   keys.reserve(result.here);
   t.each_topic({}, [&](std::string_view topic, std::size_t) {

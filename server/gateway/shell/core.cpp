@@ -1,7 +1,5 @@
 #include "gateway/shell/core.hpp"
 
-#include "actors/messages/access.hpp"
-#include "actors/state/node_state.hpp"
 #include "gateway/auth/tokens.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
@@ -11,7 +9,7 @@
 #include "gateway/shell/key_fetcher.hpp"
 #include "gateway/shell/peer_links.hpp"
 #include "gateway/transport/long_poll.hpp"
-#include "cluster/runtime/user_code.hpp"
+#include "host/host.hpp"
 
 #include <chrono>
 #include <fmt/format.h>
@@ -31,9 +29,7 @@ std::string random_digits(std::size_t digits) {
 }
 
 ban_file::owner owner_of_ban_file(const core& c) {
-  const auto name =
-      c.cluster ? actors::access::state_of(c.cluster)->cluster_name : cluster_options{}.cluster_name;
-  return {name, c.tracker.name(), c.options.http};
+  return {hosting::facts_of(c.tracker, c.cluster).cluster_name, c.tracker.name(), c.options.http};
 }
 
 } // namespace
@@ -48,9 +44,7 @@ core::core(gateway_options o, rollcall::tracker t, cluster_node c)
       callers(options, [this](const task& x) { return call_handler("authorize", x); }),
       disk_(find_state_directory(options.state_directory), owner_of_ban_file(*this), remote_post()) {
   callers.warn = [this](const std::string& text) { warn_once(text); };
-  const auto& node = rollcall::actors::access::state_of(cluster);
-  leases->set_grace_after_freeze(
-      rollcall::actors::grace_after_freeze(tracker.options(), node.get()));
+  leases->set_grace_after_freeze(hosting::facts_of(tracker, cluster).grace_after_freeze);
 }
 
 core::~core() {
@@ -94,7 +88,9 @@ void core::wake_at(instant when) {
   });
 }
 
-std::optional<std::string> core::call_application(const task& x) { return call_user_code(x); }
+std::optional<std::string> core::call_application(const task& x) {
+  return hosting::call_application(x);
+}
 
 tracker_port& core::presences() { return *actors; }
 peer_port& core::peers() { return *links; }

@@ -8,7 +8,7 @@
 #include "gateway/channels/client.hpp"
 #include "gateway/engine/engine.hpp"
 #include "gateway/net/doorbell.hpp"
-#include "gateway/net/event_loop.hpp"
+#include "gateway/net/loop_timer.hpp"
 #include "gateway/net/socket_scheduler.hpp"
 #include "gateway/shell/arrival_check.hpp"
 #include "gateway/shell/ban_disk.hpp"

@@ -1,14 +1,11 @@
 #include "gateway/shell/hub.hpp"
 
-#include "actors/messages/early_caller.hpp"
-#include "base/presence_rules.hpp"
-#include "cluster/runtime/caf_system.hpp"
 #include "gateway/basics/token_bucket.hpp"
-#include "gateway/net/event_loop.hpp"
+#include "gateway/net/loop_timer.hpp"
+#include "host/host.hpp"
 
 #include <boost/asio/post.hpp>
 
-#include <atomic>
 #include <chrono>
 #include <deque>
 #include <map>
@@ -20,34 +17,6 @@
 namespace rollcall::gateway {
 
 namespace {
-
-/// Is tracked for a browser.
-class browser : public caf::event_based_actor {
-public:
-  using caf::event_based_actor::event_based_actor;
-  const char* name() const override { return "rollcall.browser"; }
-  caf::behavior make_behavior() override {
-    return {[](caf::unit_t) {}};
-  }
-};
-
-/// As `spawn` of CAF, but the number tells all nodes that this actor takes no messages. It first runs
-/// when it ends, so that nobody waits for a thread that only starts it.
-caf::actor spawn_browser(caf::actor_system& system) {
-  static std::atomic<std::uint64_t> next{first_browser_number};
-  const compat::borrowed_log log{system};
-  caf::actor_config cfg;
-#if ROLLCALL_CAF_0
-  auto*& runs_in = cfg.host;
-  runs_in = system.dummy_execution_unit();
-#else
-  auto*& runs_in = cfg.sched;
-  runs_in = &system.scheduler();
-#endif
-  const auto x = caf::make_actor<browser, caf::actor>(next++, system.node(), &system, cfg);
-  static_cast<browser*>(caf::actor_cast<caf::abstract_actor*>(x))->launch(runs_in, true, true);
-  return x;
-}
 
 tracker_answer failed(const caf::error& why) {
   const auto code = code_of(why);
@@ -70,13 +39,11 @@ constexpr std::size_t full_update_batch = max_open_requests / 2;
 
 /// Shared by the hub and its actor, which ends after the hub. Executes the actor in the thread of
 /// the event loop; when that has ended, the application's scheduler does.
-struct hub::shared final : compat::own_executor, std::enable_shared_from_this<shared> {
-  shared(caf::actor_system& s, boost::asio::io_context& loop) : system(s), io(&loop) {
-    batch_due.emplace(loop);
-  }
+struct hub::shared final : std::enable_shared_from_this<shared> {
+  explicit shared(boost::asio::io_context& loop) : io(&loop) { batch_due.emplace(loop); }
 
   // -- any thread
-  void execute(caf::resumable* x) override {
+  void execute(hosting::loop_actor* x) {
     {
       const std::lock_guard guard{mutex};
       if (io != nullptr) {
@@ -84,7 +51,7 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
         return boost::asio::post(*io, [self = shared_from_this()] { self->run_when_due(); });
       }
     }
-    compat::execute_elsewhere(system, x);
+    x->run_in_scheduler();
   }
 
   // -- gateway's thread; after the end of the event loop, that of the actor
@@ -108,14 +75,14 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
 
   void run() {
     last_run = process_clock::now();
-    caf::resumable* x = nullptr;
+    hosting::loop_actor* x = nullptr;
     {
       const std::lock_guard guard{mutex};
       x = std::exchange(waiting, nullptr);
     }
     // Clients are served between two such parts of a long mailbox.
     constexpr std::size_t most_in_a_row = 512;
-    if (x != nullptr && !compat::present_thread{system}.run(x, most_in_a_row)) execute(x);
+    if (x != nullptr) x->run_here(most_in_a_row);
     for (auto& one : std::exchange(results, {})) one();
   }
 
@@ -124,19 +91,18 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
     commands.clear();
     results.clear();
     batch_due.reset();
-    caf::resumable* left = nullptr;
+    hosting::loop_actor* left = nullptr;
     {
       const std::lock_guard guard{mutex};
       io = nullptr;
       left = std::exchange(waiting, nullptr);
     }
-    if (left != nullptr) compat::execute_elsewhere(system, left);
+    if (left != nullptr) left->run_in_scheduler();
   }
 
-  caf::actor_system& system;
   std::mutex mutex; ///< guards `io` and `waiting`
   boost::asio::io_context* io;
-  caf::resumable* waiting = nullptr;
+  hosting::loop_actor* waiting = nullptr;
 
   std::deque<command> commands;
   std::size_t open_requests = 0;
@@ -151,24 +117,14 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
 };
 
 /// The gateway itself keeps incomplete lists from its clients (`request_gate`).
-class hub_actor : public caf::event_based_actor, public actors::early_caller {
+class hub_actor : public hosting::loop_actor {
 public:
   hub_actor(caf::actor_config& cfg, std::shared_ptr<hub::shared> home)
-      : event_based_actor(cfg), home_(std::move(home)) {}
+      : loop_actor(cfg), home_(std::move(home)) {}
 
   const char* name() const override { return "rollcall.gateway"; }
 
-  using event_based_actor::enqueue;
-  compat::enqueued enqueue(caf::mailbox_element_ptr x, compat::executor*) override {
-    return event_based_actor::enqueue(std::move(x), home_.get());
-  }
-  void launch(compat::executor*, bool lazy, bool hide) override {
-    event_based_actor::launch(home_.get(), lazy, hide);
-  }
-
   caf::behavior make_behavior() override {
-    compat::set_default_handler(this, [](const caf::message&) {});
-    compat::ignore_error_messages(this);
     return {
         [this](caf::unit_t) { run_commands(); },
         [this](state_msg& x) {
@@ -220,6 +176,8 @@ public:
   std::map<std::uint64_t, std::string>& topics() { return topics_; }
 
 private:
+  void on_runnable() override { home_->execute(this); }
+
   /// Returns a handler of the same signature that also counts the request as done.
   template <class Ok, class... Reply>
   auto counted(Ok ok, void (Ok::*)(Reply...) const) {
@@ -246,7 +204,7 @@ private:
 };
 
 hub::hub(caf::actor_system& system, tracker t, boost::asio::io_context& io, events told)
-    : system_(system), node_name_(t.node_name()), shared_(std::make_shared<shared>(system, io)) {
+    : system_(system), node_name_(t.node_name()), shared_(std::make_shared<shared>(io)) {
   shared_->told = std::move(told);
   shared_->tracker = std::move(t);
   // All actors of a gateway are hidden, so that it learns when the actor system begins to end.
@@ -278,7 +236,7 @@ void hub::push(command x) {
 }
 
 member_id hub::add_member() {
-  auto x = spawn_browser(system_);
+  auto x = hosting::spawn_browser(system_);
   const auto id = x.id();
   members_.emplace(id, std::move(x));
   return id;

@@ -1,11 +1,8 @@
 #include "gateway/shell/peer_links.hpp"
 
-#include "actors/messages/access.hpp"
-#include "actors/messages/start_check.hpp"
-#include "cluster/runtime/caf_actors.hpp"
-#include "cluster/runtime/own_threads.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/shell/peer_inbox.hpp"
+#include "host/host.hpp"
 
 #include <algorithm>
 #include <map>
@@ -56,9 +53,9 @@ public:
     const std::lock_guard guard(mutex_);
     auto found = entries_.find({&system, options.name});
     if (found == entries_.end()) {
-      auto started = actors::start_own_tracker(system, {{}, options}, node);
+      // It holds no calls, so one peer that hangs does not delay the others' bans.
+      auto started = hosting::start_own_tracker(system, options, node);
       if (!started) return started;
-      actors::stop_holding_calls(*started); // One peer that hangs must not delay the others' bans.
       found = entries_.emplace(entry_key{&system, options.name}, entry{*started}).first;
     }
     ++found->second.users;
@@ -86,30 +83,17 @@ private:
 
 /// Does not need a worker of the application, all of which may be waiting in `server::broadcast`
 /// for an acknowledgement.
-class peer_receiver : public cluster::on_own_threads<caf::event_based_actor> {
-public:
-  peer_receiver(caf::actor_config& cfg, std::shared_ptr<peer_inbox> inbox)
-      : on_own_threads(cfg), inbox_(std::move(inbox)) {}
-
-  const char* name() const override { return "rollcall.gateway_peers"; }
-
-  caf::behavior make_behavior() override {
-    // CAF's own handlers would print a stray message, and may end the actor.
-    compat::set_default_handler(this, [](const caf::message&) {});
-    compat::ignore_error_messages(this);
-    return {
-        [this](const std::string& from, const std::string& what, std::uint64_t id,
-               const std::string& token, const std::string& text) {
-          // If the inbox is full, the sender repeats the message.
-          inbox_->put(text.size(), [m = peer_message{from, what, id, token, text}](
-                                       engine& e) mutable { e.on_message(std::move(m)); });
-        },
-    };
-  }
-
-private:
-  const std::shared_ptr<peer_inbox> inbox_;
-};
+caf::actor spawn_peer_receiver(caf::actor_system& system, std::shared_ptr<peer_inbox> inbox) {
+  const auto receive = [inbox = std::move(inbox)](const std::string& from, const std::string& what,
+                                                  std::uint64_t id, const std::string& token,
+                                                  const std::string& text) {
+    // If the inbox is full, the sender repeats the message.
+    inbox->put(text.size(), [m = peer_message{from, what, id, token, text}](engine& e) mutable {
+      e.on_message(std::move(m));
+    });
+  };
+  return hosting::spawn_receiver(system, "rollcall.gateway_peers", caf::behavior{receive});
+}
 
 } // namespace
 
@@ -128,7 +112,7 @@ expected<std::unique_ptr<peer_links>> peer_links::start(caf::actor_system& syste
   if (!gateways) return std::move(gateways.error());
   std::unique_ptr<peer_links> x(new peer_links(system, *gateways, e.name));
   const auto inbox = std::make_shared<peer_inbox>(e);
-  x->receiver_ = system.spawn<peer_receiver>(inbox);
+  x->receiver_ = spawn_peer_receiver(system, inbox);
   if (auto ref = gateways->track(x->receiver_, inbox_topic(e.name), "polls"); !ref)
     return std::move(ref.error());
   if (auto ref = gateways->track(x->receiver_, starting_topic, e.name); !ref)

@@ -1,5 +1,5 @@
 // What must go on while events of the backend wait, with real sockets and threads.
-#include "cluster/runtime/caf_system.hpp"
+#include "host/host.hpp"
 #include "rollcall/gateway.hpp"
 #include "rollcall/rollcall.hpp"
 #include "test/gateway/server/page.hpp"
@@ -21,10 +21,7 @@ namespace {
 constexpr std::size_t worker_count = 2;
 
 struct two_workers : rollcall::config {
-  two_workers() {
-    rollcall::compat::set_config(*this, rollcall::compat::config_key("scheduler.max-threads"),
-                                 worker_count);
-  }
+  two_workers() { set(rollcall::hosting::caf_option("scheduler.max-threads"), worker_count); }
 };
 
 struct gateway_node {

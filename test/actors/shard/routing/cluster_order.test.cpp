@@ -350,7 +350,7 @@ TEST_CASE_METHOD(unflushed_nodes, "an open sync fails when its tracker stops") {
 
 TEST_CASE_METHOD(unflushed_nodes,
                  "a new node lists the drained presences of its peers until they have moved") {
-  using rollcall::actors::missing_drained;
+  using rollcall::hosting::missing_drained;
   const auto a = lobby("a");
   {
     const auto old = lobby("b");
