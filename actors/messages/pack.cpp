@@ -2,14 +2,22 @@
 // for CAF's log. All lengths are checked; a wrong one makes CAF refuse the message.
 #include "actors/messages/message_size.hpp"
 #include "base/enum_names.hpp"
+#include "base/meta_access.hpp"
 #include "base/text.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/exit_barrier.hpp"
 #include "cluster/wire/bytes.hpp"
 #include "rollcall/messages.hpp"
+#include "rollcall/options.hpp"
 
+#include <caf/binary_deserializer.hpp>
+#include <caf/binary_serializer.hpp>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
 #include <initializer_list>
-#include <type_traits>
+#include <utility>
 #include <vector>
 
 namespace rollcall::compat {
@@ -32,11 +40,6 @@ void put(std::string& out, const replica_id& x) {
   put(out, x.inc);
 }
 
-void put(std::string& out, const ref& x) {
-  put(out, x.inc);
-  put(out, x.clock);
-}
-
 // Separate functions, since the order of evaluation of call arguments is unspecified.
 void get(reader& in, std::uint64_t& x) { x = in.varint(); }
 void get(reader& in, std::string& x) { x = in.blob(); }
@@ -46,11 +49,6 @@ void get(reader& in, incarnation& x) { x = in.incarnation(); }
 void get(reader& in, replica_id& x) {
   get(in, x.name);
   get(in, x.inc);
-}
-
-void get(reader& in, ref& x) {
-  get(in, x.inc);
-  get(in, x.clock);
 }
 
 /// The counters in a message, in its order. Releases up to 0.3 read these, and refuse a message
@@ -91,15 +89,95 @@ bool packer<meta>::unpack(std::string_view bytes, meta& x) {
 
 namespace {
 
+/// Most neighbours in a list have the same incarnation, which is the slowest part to encode.
+class presence_writer {
+public:
+  /// Requires room for `encoded_size(x)` bytes. Returns the end.
+  char* write(char* p, const presence& x) {
+    p = text(text(text(p, x.topic), x.key), x.who.replica.name);
+    p = text(numbered(p, x.who.replica.inc, x.who.actor), x.meta.bytes());
+    p = numbered(p, x.ref.inc, x.ref.clock);
+    *p++ = x.prev_ref ? 1 : 0;
+    return x.prev_ref ? numbered(p, x.prev_ref->inc, x.prev_ref->clock) : p;
+  }
+
+private:
+  static char* text(char* p, std::string_view x) {
+    p = crdt::put_varint(p, x.size());
+    std::memcpy(p, x.data(), x.size());
+    return p + x.size();
+  }
+  char* numbered(char* p, const incarnation& inc, std::uint64_t number) {
+    if (last_size_ == 0 || inc != last_) {
+      last_ = inc;
+      last_size_ = cluster::put_incarnation(last_bytes_.data(), inc) - last_bytes_.data();
+    }
+    std::memcpy(p, last_bytes_.data(), last_bytes_.size());
+    return crdt::put_varint(p + last_size_, number);
+  }
+
+  incarnation last_;
+  std::array<char, cluster::max_incarnation_bytes> last_bytes_{};
+  std::ptrdiff_t last_size_ = 0;
+};
+
+/// Most neighbours in a list have the same incarnation and the same names in their metas, so it
+/// decodes and checks those once. Requires that the bytes outlive it.
+class presence_reader {
+public:
+  /// `expected`: the number of presences that are still to come, including this one.
+  presence read(reader& in, std::size_t expected) {
+    // The elements in braces are evaluated in their order.
+    return {std::string{in.blob()},
+            std::string{in.blob()},
+            {{std::string{in.blob()}, read_incarnation(in)}, in.varint()},
+            read_meta(in, expected),
+            read_ref(in),
+            in.varint(1) == 1 ? std::optional{read_ref(in)} : std::nullopt};
+  }
+
+private:
+  ref read_ref(reader& in) { return {read_incarnation(in), in.varint()}; }
+  incarnation read_incarnation(reader& in) {
+    const std::string_view rest{in.position(), in.end()};
+    if (!last_bytes_.empty() && rest.starts_with(last_bytes_)) {
+      in.bytes(last_bytes_.size());
+    } else {
+      last_ = in.incarnation();
+      last_bytes_ = {rest.data(), in.position()};
+    }
+    return last_;
+  }
+  meta read_meta(reader& in, std::size_t expected) {
+    const auto bytes = in.blob(0, limits{}.max_meta_bytes);
+    if (bytes.empty() || is_canonical(bytes)) return metas_.copy(bytes, expected);
+    in.fail();
+    return {};
+  }
+  bool is_canonical(std::string_view map) {
+    const auto* const end = map.data() + map.size();
+    if (shape_.empty() || !map.starts_with(shape_)) {
+      if (map.front() != static_cast<char>(crdt::meta_tag::map)) return false;
+      const auto* const values = crdt::check_shape(map.data() + 1, end, fields_);
+      shape_ = {map.data(), values == nullptr ? map.data() : values};
+      if (values == nullptr) return false;
+    }
+    return crdt::check_values(map.data() + shape_.size(), end, fields_, limits{}.max_meta_depth - 1)
+           == end;
+  }
+
+  incarnation last_;
+  std::string_view last_bytes_;
+  std::string_view shape_; ///< the tag, the count and the names of the latest meta
+  std::uint64_t fields_ = 0;
+  meta_blocks metas_;
+};
+
 void put(std::string& out, const presence& x) {
-  put(out, std::string_view{x.topic});
-  put(out, std::string_view{x.key});
-  put(out, x.who.replica);
-  put(out, x.who.actor);
-  put(out, x.meta.bytes());
-  put(out, x.ref);
-  put(out, std::uint64_t{x.prev_ref ? 1u : 0u});
-  if (x.prev_ref) put(out, *x.prev_ref);
+  const auto start = out.size();
+  out.resize_and_overwrite(start + actors::encoded_size(x), [&](char* p, std::size_t /*room*/) {
+    return presence_writer{}.write(p + start, x) - p;
+  });
 }
 
 void put(std::string& out, const join& x) {
@@ -113,21 +191,7 @@ void put(std::string& out, const leave& x) {
   put(out, std::uint64_t{x.last ? 1u : 0u});
 }
 
-void get(reader& in, presence& x) {
-  get(in, x.topic);
-  get(in, x.key);
-  get(in, x.who.replica);
-  get(in, x.who.actor);
-  const auto data = in.blob();
-  get(in, x.ref);
-  x.prev_ref.reset();
-  if (in.varint(1) == 1) {
-    ref prev;
-    get(in, prev);
-    x.prev_ref = prev;
-  }
-  if (!packer<meta>::unpack(data, x.meta)) in.fail();
-}
+void get(reader& in, presence& x) { x = presence_reader{}.read(in, 1); }
 
 void get(reader& in, join& x) {
   get(in, static_cast<presence&>(x));
@@ -167,7 +231,6 @@ void get(reader& in, topic_diff& x) {
 template <class T>
 std::string packed(const T& x) {
   std::string out;
-  if constexpr (std::is_base_of_v<presence, T>) out.reserve(actors::encoded_size(x));
   put(out, x);
   return out;
 }
@@ -177,6 +240,57 @@ bool read(std::string_view bytes, T& x) {
   reader in{bytes};
   get(in, x);
   return in.done();
+}
+
+/// CAF's own function for bytes copies them one by one, unless CAF is fully optimized.
+void append(caf::binary_serializer& sink, const char* first, const char* last) {
+  const auto start = sink.write_pos(), size = static_cast<std::size_t>(last - first);
+  sink.buf().resize(std::max(sink.buf().size(), start + size));
+  std::memcpy(sink.buf().data() + start, first, size);
+  sink.seek(start + size);
+}
+
+/// Writes the count, and each presence with its length, in chunks that stay in the cache.
+[[gnu::flatten]] void write_list(caf::binary_serializer& sink, const std::vector<presence>& all) {
+  constexpr std::size_t usual_room = 256, most_per_chunk = 64;
+  std::vector<char> chunk(crdt::max_varint_bytes + usual_room * std::min(all.size(), most_per_chunk));
+  auto* end = crdt::put_varint(chunk.data(), all.size());
+  presence_writer out;
+  for (const auto& x : all) {
+    const auto room = crdt::max_varint_bytes + actors::encoded_size(x);
+    if (room > static_cast<std::size_t>(chunk.data() + chunk.size() - end)) {
+      append(sink, chunk.data(), end);
+      chunk.resize(std::max(chunk.size(), room));
+      end = chunk.data();
+    }
+    auto* const body = end + 1; // Most lengths take one byte.
+    const auto size = static_cast<std::size_t>(out.write(body, x) - body);
+    if (size >= 0x80) std::memmove(end + crdt::varint_size(size), body, size);
+    end = crdt::put_varint(end, size) + size;
+  }
+  append(sink, chunk.data(), end);
+}
+
+[[gnu::flatten]] bool read_list(caf::binary_deserializer& source, std::vector<presence>& all) {
+  constexpr std::size_t min_bytes = 26; // of a presence with empty strings, and its length
+  // The conversion builds the presence in its place, so that no string is moved.
+  struct in_place {
+    presence_reader& with;
+    reader& from;
+    std::size_t expected;
+    operator presence() const { return with.read(from, expected); }
+  };
+  reader in{{reinterpret_cast<const char*>(source.remainder().data()), source.remaining()}};
+  auto count = static_cast<std::size_t>(in.varint(in.left() / min_bytes));
+  all.clear();
+  all.reserve(count);
+  for (presence_reader presences; count != 0 && in.ok(); --count) {
+    reader one{in.blob()};
+    all.emplace_back(in_place{presences, one, count});
+    if (!one.done()) in.fail();
+  }
+  source.skip(source.remaining() - in.left());
+  return in.ok();
 }
 
 } // namespace
@@ -252,6 +366,32 @@ std::optional<caf::message> message_of_bytes(caf::actor_system& system, std::str
 } // namespace rollcall::compat
 
 namespace rollcall {
+
+#if ROLLCALL_CAF_0
+caf::error inspect(caf::serializer& sink, std::vector<presence>& all) {
+  auto* const binary = dynamic_cast<caf::binary_serializer*>(&sink);
+  if (binary == nullptr) return sink.apply_sequence(sink, all);
+  compat::write_list(*binary, all);
+  return caf::none;
+}
+
+caf::error inspect(caf::deserializer& source, std::vector<presence>& all) {
+  auto* const binary = dynamic_cast<caf::binary_deserializer*>(&source);
+  if (binary == nullptr) return source.apply_sequence(source, all);
+  return compat::read_list(*binary, all) ? caf::error{} : caf::sec::invalid_argument;
+}
+#else
+bool inspect(caf::binary_serializer& sink, std::vector<presence>& all) {
+  compat::write_list(sink, all);
+  return true;
+}
+
+bool inspect(caf::binary_deserializer& source, std::vector<presence>& all) {
+  if (compat::read_list(source, all)) return true;
+  source.emplace_error(caf::sec::field_value_synchronization_failed, "bytes");
+  return false;
+}
+#endif
 
 std::string to_string(const state_msg& x) {
   return call_text{"state_msg"}

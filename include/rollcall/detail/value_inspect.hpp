@@ -20,6 +20,7 @@
 #include <concepts>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace rollcall::compat {
 
@@ -90,6 +91,14 @@ template <class Inspector>
 auto inspect(Inspector& f, presence& x) {
   return compat::packed_or_readable(f, "rollcall::presence", x);
 }
+// A list has the bytes that CAF would write one by one, but takes no allocation for each presence.
+#if ROLLCALL_CAF_0
+caf::error inspect(caf::serializer&, std::vector<presence>&);
+caf::error inspect(caf::deserializer&, std::vector<presence>&);
+#else
+bool inspect(caf::binary_serializer&, std::vector<presence>&);
+bool inspect(caf::binary_deserializer&, std::vector<presence>&);
+#endif
 template <class Inspector>
 auto inspect(Inspector& f, join& x) {
   return compat::packed_or_readable(f, "rollcall::join", x);
