@@ -5,6 +5,7 @@
 // (the actor died, or ended with the call in its mailbox), the caller returns at once.
 #pragma once
 
+#include "actors/messages/pending_reply.hpp"
 #include "actors/messages/shard_timers.hpp"
 #include "actors/messages/start_gate.hpp"
 #include "actors/messages/work_kind.hpp"
@@ -85,7 +86,7 @@ private:
 /// A result that a thread waits for; shared with the actor that sets it. The first value
 /// that is set counts.
 ///
-/// Here and in `ticket`, `noinline` keeps the compiler from optimizing a copy for each message.
+/// `noinline` keeps the compiler from optimizing a copy for each message.
 template <class T>
 class call_result : public call_progress {
 public:
@@ -124,28 +125,17 @@ private:
   const bool is_awaited_ = true;
 };
 
-/// Sets the result of a call. Copies share the state; if the last copy is destroyed and no
-/// result was set, the result is `broken`.
+/// The receiver of a pending reply that sets the result of a call.
 template <class T>
-class ticket {
-public:
-  [[gnu::noinline]] ticket(const std::shared_ptr<call_result<T>>& to, errc broken)
-      : state_(std::make_shared<state>(to, broken)) {}
-  call_result<T>& result() const { return *state_->to; }
-  void operator()(expected<T> x) const { state_->to->set(std::move(x)); }
+struct to_result {
+  std::shared_ptr<call_result<T>> result;
+  errc if_dropped;
 
-private:
-  struct state {
-    state(std::shared_ptr<call_result<T>> x, errc y) : to(std::move(x)), broken(y) {}
-    ~state() {
-      if (!to->has_result()) to->set(make_error(broken));
-    }
-    state(const state&) = delete;
-    state& operator=(const state&) = delete;
-    std::shared_ptr<call_result<T>> to;
-    errc broken;
-  };
-  std::shared_ptr<state> state_;
+  void deliver(expected<T>&& x) const { result->set(std::move(x)); }
+  /// An idle query sets the result by itself, and should not pay for an unused error.
+  void fail() const {
+    if (!result->has_result()) result->fail(make_error(if_dropped));
+  }
 };
 
 // -- calls of an actor -----------------------------------------------------------------
@@ -183,39 +173,34 @@ expected<void> wait_for_gate(start_gate&, std::chrono::steady_clock::time_point 
 
 // -- the sender of a message -----------------------------------------------------------
 
-template <class Promise, class T>
-void deliver_result(Promise& to, expected<T> x) {
-  hold_handles(x);
-  if (!x)
-    to.deliver(caf::error{std::move(x.error())});
-  else if constexpr (std::is_void_v<T>)
-    compat::deliver_done(to);
-  else
-    to.deliver(std::move(*x));
-}
+/// The receiver of a pending reply to the message that `self` is handling. `if_dropped` is a
+/// function that returns an `errc`.
+template <class T, class Reason>
+class to_promise {
+public:
+  to_promise(caf::local_actor& self, Reason if_dropped)
+      : sender_(self.current_sender()),
+        promise_(compat::make_promise<T>(&self)),
+        if_dropped_(std::move(if_dropped)) {}
 
-/// Gives the reply to the sender. If it is destroyed before, the sender gets the error that
-/// `broken` returns: CAF 0.17 sends none when a promise is destroyed. `caller` outlives the promise.
-template <class T, class Promise, class Broken>
-reply_to<T> deliver_to(Promise promise, Broken broken, cluster::held_actor caller = {}) {
-  struct state {
-    state(cluster::held_actor who, Promise x, Broken y)
-        : held(std::move(who)), to(std::move(x)), broken(std::move(y)) {}
-    ~state() {
-      if (!given) to.deliver(make_error(broken()));
-    }
-    state(const state&) = delete;
-    state& operator=(const state&) = delete;
-    cluster::held_actor held;
-    Promise to;
-    Broken broken;
-    bool given = false;
-  };
-  return [all = std::make_shared<state>(std::move(caller), std::move(promise), std::move(broken))](
-             expected<T> x) {
-    if (!std::exchange(all->given, true)) deliver_result(all->to, std::move(x));
-  };
-}
+  void deliver(expected<T>&& x) {
+    hold_handles(x);
+    if (!x)
+      promise_.deliver(caf::error{std::move(x.error())});
+    else if constexpr (std::is_void_v<T>)
+      compat::deliver_done(promise_);
+    else
+      promise_.deliver(std::move(*x));
+  }
+  void fail() { promise_.deliver(make_error(if_dropped_())); }
+
+private:
+  /// It outlives the promise. It is also set first, since a promise of CAF 0.17 takes the sender
+  /// out of the message.
+  cluster::held_actor sender_;
+  decltype(compat::make_promise<T>(std::declval<caf::local_actor*>())) promise_;
+  Reason if_dropped_;
+};
 
 /// The result of the handler of a message.
 template <class T>

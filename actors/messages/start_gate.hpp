@@ -18,7 +18,7 @@ namespace rollcall::actors {
 class start_gate {
 public:
   /// Gets the error of the start, which is empty after a success.
-  using waiter = std::function<void(const caf::error&)>;
+  using waiter = std::move_only_function<void(const caf::error&)>;
 
   /// A start takes milliseconds, so only one that hangs lets this many operations arrive. They
   /// take about 100 MB.

@@ -44,11 +44,12 @@ expected<Reply> ask_keeper(const std::shared_ptr<actors::node_state>& x, const F
     if (const auto why = x->refusal(); why.code == errc::endpoint_failed)
       return make_error(why.code, why.message);
     const auto result = std::make_shared<actors::call_result<Reply>>();
+    const actors::to_result<Reply> caller{result, errc::shutting_down};
     actors::run_in<actors::node_keeper>(
-        keeper, [f, done = actors::ticket<Reply>{result, errc::shutting_down}](auto& self) {
-          if (!done.result().begins()) return;
+        keeper, [f, result, done = actors::shared_reply{caller}](auto& self) {
+          if (!result->begins()) return;
           f(self, done);
-          done.result().ends();
+          result->ends();
         });
     auto reply = result->wait_until(until);
     if (reply || code_of(reply.error()) != errc::shutting_down) return reply;

@@ -62,10 +62,8 @@ node_keeper::node_keeper(node_impl& self, std::shared_ptr<node_state> node,
 
 template <class Reply>
 reply_to<Reply> node_keeper::responder() {
-  cluster::held_actor sender{self_.current_sender()}; // A promise of CAF 0.17 takes it away.
-  cluster::library_turn::hold_sender(sender);
-  return deliver_to<Reply>(
-      compat::make_promise<Reply>(&self_), [] { return errc::shutting_down; }, std::move(sender));
+  cluster::library_turn::hold_sender(self_.current_sender());
+  return shared_reply{to_promise<Reply, errc (*)()>{self_, [] { return errc::shutting_down; }}};
 }
 
 caf::behavior node_keeper::make_behavior() {
@@ -158,10 +156,10 @@ void node_keeper::publish_endpoint(caf::actor endpoint) {
   std::unique_lock lock{node_->mutex};
   std::swap(node_->endpoint, endpoint); // The old one is destroyed without the lock.
   lock.unlock();
-  auto why = errc::none;
   for (const auto& home : node_->all_trackers())
     for (std::size_t i = 0; i < home->size(); ++i)
-      run_in<shard>(home->shards().handle(i, why), [](shard& self) { self.endpoint_changed(); });
+      if (const auto one = home->shards().handle(i))
+        run_in<shard>(*one, [](shard& self) { self.endpoint_changed(); });
 }
 
 void node_keeper::forward_event(const cluster_event& event) {

@@ -16,26 +16,33 @@
 
 namespace rollcall::actors {
 
+/// Returns the error for a call whose shard has exited. Unless the tracker has stopped, the caller
+/// cannot know whether its operation has taken place.
+inline errc why_unanswered(const tracker_state* home) {
+  return home != nullptr && home->ended() != errc::none ? home->ended() : errc::timed_out;
+}
+
 /// A blocking call, `async`, or the router.
 template <class Reply>
 struct thread_caller {
-  ticket<Reply> receipt;
+  shared_reply<to_result<Reply>> pending;
   cluster::instant sent;
   std::uint64_t sender = 0;   ///< The actor whose message has been turned into this call.
   bool has_no_sender = false; ///< It stands for an anonymous message.
   std::uint64_t author = 0;   ///< See `held_calls::call`.
 
+  call_progress& progress() const { return *pending.receiver().result; }
   std::uint64_t sender_id() const { return sender; }
-  bool blocks() const { return receipt.result().is_awaited(); }
+  bool blocks() const { return pending.receiver().result->is_awaited(); }
   thread_caller for_later() const {
     has_returned();
     return *this;
   }
   bool is_anonymous() const { return has_no_sender; }
   static bool takes_reply(bool /*is_empty*/ = false) { return true; }
-  void reply(expected<Reply>&& result) const { receipt.result().set(std::move(result)); }
-  reply_to<Reply> reply_later() const { return receipt; }
-  void has_returned() const { receipt.result().ends(); }
+  void reply(expected<Reply>&& result) const { pending(std::move(result)); }
+  reply_to<Reply> reply_later() const { return pending; }
+  void has_returned() const { progress().ends(); }
 };
 
 /// The sender of the message that the shard is handling.
@@ -56,14 +63,14 @@ struct message_caller {
       done = reply_later();
     } else if (sender != 0) { // It gets only an error, and a promise would also send a success.
       done = [from = caf::strong_actor_ptr{self.ctrl()},
-              to = hold()](const expected<Reply>& reply) {
+              to = cluster::held_actor{self.current_sender()}](const expected<Reply>& reply) {
         if (reply) return;
         to->get()->enqueue(compat::make_element(from, caf::make_message_id(), reply.error()),
                            nullptr);
       };
     }
     const auto result = std::make_shared<call_result<Reply>>(std::move(done));
-    return {{result, errc::timed_out}, sent, sender, sender == 0};
+    return {shared_reply{to_result<Reply>{result, errc::timed_out}}, sent, sender, sender == 0};
   }
   bool is_anonymous() const { return !self.current_mailbox_element()->sender; }
   /// Only a request gets an empty reply, but a promise of CAF 0.17 would always send one.
@@ -76,16 +83,9 @@ struct message_caller {
     return call.sender != nullptr;
   }
   void reply(expected<Reply>&& result) { handler_result = result_of(std::move(result)); }
-  /// A promise may have the last reference to its caller, so keep this one for longer. Take it
-  /// first, since a promise of CAF 0.17 takes the sender out of the message.
-  cluster::held_actor hold() const { return self.current_sender(); }
-  auto make_promise() const { return compat::make_promise<Reply>(&self); }
   reply_to<Reply> reply_later() const {
-    auto caller = hold();
-    const auto broken = [home = tracker] {
-      return home->ended() != errc::none ? home->ended() : errc::timed_out;
-    };
-    return deliver_to<Reply>(make_promise(), broken, std::move(caller));
+    const auto reason = [home = tracker] { return why_unanswered(home.get()); };
+    return shared_reply{to_promise<Reply, decltype(reason)>{self, reason}};
   }
   static void has_returned() {}
 };

@@ -24,8 +24,7 @@ void open_batch::add_exit(std::uint64_t actor) {
 
 void open_batch::reply(message_caller<track_reply>& to, expected<track_reply>&& result) {
   if (!result) return reply_in_order(to, std::move(result));
-  auto sender = to.hold();
-  tracks_.defer(to.make_promise(), *result, followers_.caller(), std::move(sender));
+  tracks_.defer(to, *result, followers_.caller());
   end_now_or_soon(tracks_.full());
 }
 
@@ -36,7 +35,7 @@ void open_batch::reply(message_caller<update_reply>& to, expected<update_reply>&
   if (!result || is_alone || followers_.may_hold() || followers_.caller_gets_diffs()
       || !to.takes_reply())
     return reply<message_caller<update_reply>>(to, std::move(result));
-  updates_.push_back({to.hold(), to.make_promise(), *result});
+  updates_.emplace_back(to, *result);
   const auto now = steady_now();
   end_now_or_soon(std::exchange(last_update_, now) != now
                   || updates_.size() >= track_batch::max_size);
@@ -59,7 +58,7 @@ void open_batch::end() {
 void open_batch::answer_updates() {
   if (updates_.empty()) return;
   const cluster::wake_batch together{self_};
-  for (auto& one : std::exchange(updates_, {})) one.to.deliver(one.reply);
+  for (auto& send : std::exchange(updates_, {})) send();
 }
 
 void open_batch::publish(std::span<unpublished_step> steps) {
@@ -67,7 +66,7 @@ void open_batch::publish(std::span<unpublished_step> steps) {
   if (!followers_.may_hold()) return;
   for (auto& one : tracks_.take_replies()) {
     const auto actor = one.caller;
-    followers_.send_message(actor, [x = std::move(one)]() mutable { x.to.deliver(x.reply); });
+    followers_.send_message(actor, std::move(one));
   }
 }
 

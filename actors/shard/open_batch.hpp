@@ -23,7 +23,7 @@ class open_batch {
 public:
   open_batch(caf::scheduled_actor& self, shard_timers& timers, follower_batch& followers)
       : self_(self), timers_(timers), followers_(followers) {}
-  /// Both must exist until `fail_tracks`.
+  /// Both must exist until `drop_tracks`.
   void start(cluster::shard_driver& driver, dispatcher& dispatches) {
     driver_ = &driver;
     dispatches_ = &dispatches;
@@ -51,15 +51,9 @@ public:
   /// Updates are published already, so they succeed even if the shard exits.
   void answer_updates();
   /// Tracks are not, so they fail then.
-  void fail_tracks(errc why) { tracks_.fail(why); }
+  void drop_tracks() { tracks_.clear(); }
 
 private:
-  struct answered_later {
-    cluster::held_actor sender; ///< It outlives the promise.
-    caf::typed_response_promise<update_reply> to;
-    update_reply reply;
-  };
-
   template <class Caller, class Reply>
   void reply_in_order(Caller& to, expected<Reply>&& result) {
     if (followers_.may_hold() && to.takes_reply(std::is_void_v<Reply> && result))
@@ -77,7 +71,7 @@ private:
 
   work_kind kind_ = work_kind::query; ///< Only a batch of this kind can be open.
   track_batch tracks_;
-  std::vector<answered_later> updates_;
+  std::vector<deferred_reply<update_reply>> updates_;
   cluster::instant last_update_{0};
   std::vector<std::uint64_t> exits_;
 };

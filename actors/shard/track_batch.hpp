@@ -7,10 +7,9 @@
 // Thread-safety: none.
 #pragma once
 
+#include "actors/shard/callers.hpp"
 #include "cluster/gossip/shard_driver.hpp"
-#include "cluster/runtime/library_turn.hpp"
 #include "cluster/runtime/wake_batch.hpp"
-#include "rollcall/messages.hpp"
 
 #include <cstddef>
 #include <span>
@@ -21,16 +20,26 @@ namespace rollcall::actors {
 
 using cluster::unpublished_step;
 
-class track_batch {
-public:
-  using promise = caf::typed_response_promise<track_reply>;
-  struct deferred {
-    cluster::held_actor sender; ///< It outlives the promise.
-    promise to;
-    track_reply reply;
-    std::uint64_t caller;
+/// The reply to a message, while it waits in its shard for the end of a batch.
+template <class Reply>
+struct deferred_reply {
+  /// It refers to the shard's own pointer, since all shards would contend for the count of a copy.
+  struct reason {
+    const std::shared_ptr<tracker_state>* home;
+    errc operator()() const { return why_unanswered(home->get()); }
   };
 
+  deferred_reply(const message_caller<Reply>& from, Reply result, std::uint64_t actor = 0)
+      : to({from.self, reason{&from.tracker}}), reply(result), caller(actor) {}
+  void operator()() { to(reply); }
+
+  pending_reply<to_promise<Reply, reason>> to;
+  Reply reply;
+  std::uint64_t caller; ///< See `follower_batch::caller`.
+};
+
+class track_batch {
+public:
   /// The size at which a batch of messages is published at the latest. Larger batches
   /// gain little.
   static constexpr std::size_t max_size = 32;
@@ -41,12 +50,13 @@ public:
     metas_.push_back(std::move(data));
   }
   /// Keeps the reply to a track until the batch is published.
-  void defer(promise to, track_reply reply, std::uint64_t caller = 0,
-             cluster::held_actor sender = {}) {
-    replies_.push_back({std::move(sender), std::move(to), reply, caller});
+  void defer(const message_caller<track_reply>& to, track_reply reply, std::uint64_t caller) {
+    replies_.emplace_back(to, reply, caller);
   }
   /// Lets `publish` take over the replies that must wait for longer.
-  std::vector<deferred> take_replies() noexcept { return std::exchange(replies_, {}); }
+  std::vector<deferred_reply<track_reply>> take_replies() noexcept {
+    return std::exchange(replies_, {});
+  }
 
   bool empty() const noexcept { return steps_.empty(); }
   /// A claim that replaces another one ends the batch, so that a restart cannot lose the news of
@@ -63,25 +73,20 @@ public:
     for (std::size_t i = 0; i < steps_.size(); ++i) steps_[i].known = &metas_[i];
     publish(std::span{steps_});
     const cluster::wake_batch together{shard};
-    for (auto& one : replies_) one.to.deliver(one.reply);
+    for (auto& send : replies_) send();
     clear();
   }
-  /// Sends this error in place of each reply, and empties the batch.
-  void fail(errc why) {
-    for (auto& one : replies_) one.to.deliver(make_error(why));
-    clear();
-  }
-
-private:
+  /// Empties the batch. The replies that were not sent fail.
   void clear() noexcept {
     steps_.clear();
     metas_.clear();
     replies_.clear();
   }
 
+private:
   std::vector<unpublished_step> steps_;
   std::vector<meta> metas_; ///< Has one element for each step.
-  std::vector<deferred> replies_;
+  std::vector<deferred_reply<track_reply>> replies_;
 };
 
 } // namespace rollcall::actors

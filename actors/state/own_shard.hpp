@@ -16,9 +16,8 @@ namespace rollcall::actors {
 inline std::optional<std::size_t> own_shard(const tracker_state& home) {
   const auto* const turn = cluster::library_turn::current();
   for (std::size_t i = 0; turn != nullptr && i < home.size(); ++i) {
-    auto why = errc::none;
-    const auto shard = home.shards().handle(i, why);
-    if (shard && turn->executes(caf::actor_cast<caf::abstract_actor*>(shard))) return i;
+    const auto shard = home.shards().handle(i);
+    if (shard && turn->executes(caf::actor_cast<caf::abstract_actor*>(*shard))) return i;
   }
   return std::nullopt;
 }

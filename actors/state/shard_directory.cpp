@@ -25,26 +25,22 @@ void shard_directory::hold_requests(std::size_t shard, const caf::actor_addr& wh
 }
 
 expected<inner_shard> shard_directory::find_shard(std::size_t shard) const {
-  auto why = errc::none;
-  if (auto found = handle(shard, why)) return found;
-  return make_error(why);
+  auto found = handle(shard);
+  if (!found) return make_error(found.error());
+  return std::move(*found);
 }
 
-inner_shard shard_directory::handle(std::size_t shard, errc& why) const {
-  return read(shard, [&](const published_shard* x) {
-    if (x == nullptr || !x->handle) {
-      const auto all = ended_.load();
-      why = all != errc::none ? all : x != nullptr ? x->why : errc::shutting_down;
-      return inner_shard{};
-    }
-    return x->handle;
+std::expected<inner_shard, errc> shard_directory::handle(std::size_t shard) const {
+  return read(shard, [&](const published_shard* x) -> std::expected<inner_shard, errc> {
+    if (x != nullptr && x->handle) return x->handle;
+    if (const auto all = ended_.load(); all != errc::none) return std::unexpected{all};
+    return std::unexpected{x != nullptr ? x->why : errc::shutting_down};
   });
 }
 
 std::size_t shard_directory::first_running() const {
-  auto why = errc::none;
   for (std::size_t i = 0; i < slots_.size(); ++i)
-    if (handle(i, why)) return i;
+    if (handle(i)) return i;
   return 0;
 }
 

@@ -11,6 +11,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <expected>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -43,12 +44,12 @@ public:
   void with_shard(std::size_t shard, Send send) const {
     if (!holds_requests(shard)) return send(find_shard(shard));
     slots_[shard].start.hold(
-        [this, shard, held = std::make_shared<Send>(std::move(send))](const caf::error& refusal) {
-          (*held)(refusal ? refusal : find_shard(shard));
+        [this, shard, held = std::move(send)](const caf::error& refusal) mutable {
+          held(refusal ? refusal : find_shard(shard));
         });
   }
-  /// Returns the handle of the shard; or null, and sets `why`.
-  inner_shard handle(std::size_t shard, errc& why) const;
+  /// Returns the handle of the shard, or why it does not run.
+  std::expected<inner_shard, errc> handle(std::size_t shard) const;
   /// Returns a shard that runs; 0 if there is none.
   std::size_t first_running() const;
   cluster::shard_progress& progress(std::size_t shard) const { return slots_[shard].progress; }

@@ -46,7 +46,7 @@ public:
   /// Keeps states and diffs in order with the shard's other output.
   class order {
   public:
-    using action = std::function<void()>;
+    using action = std::move_only_function<void()>;
     virtual bool must_wait(std::uint64_t actor) const = 0;
     /// `bytes` is what the diff takes of the actor's credit.
     virtual void hold_diff(std::uint64_t actor, action, std::size_t bytes) = 0;

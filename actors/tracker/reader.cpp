@@ -114,16 +114,14 @@ compat::enqueued reader::receive_later(caf::mailbox_element_ptr element, Receive
   // If the actor exits before it runs the call, the request still gets a response.
   struct unread_message {
     caf::mailbox_element_ptr element;
-    ~unread_message() {
-      if (!element) return;
+    Receive take;
+    void deliver() { take(std::exchange(element, nullptr)); }
+    void fail() const {
       cluster::library_turn::hold(element->sender);
       compat::reject(*element, make_error(errc::shutting_down));
     }
   };
-  const auto unread = std::make_shared<unread_message>();
-  unread->element = std::move(element);
-  call_msg call{
-      [unread, take = std::move(take)] { take(std::exchange(unread->element, nullptr)); }};
+  call_msg call{shared_reply{unread_message{std::move(element), std::move(take)}}};
   return on_own_threads::enqueue(
       compat::make_element(nullptr, caf::make_message_id(), std::move(call)), nullptr);
 }

@@ -19,17 +19,17 @@ void add_shards(const std::shared_ptr<tracker_state>& home, std::size_t number,
                 const std::shared_ptr<cluster::node_snapshot>& snapshot,
                 const reply_to<cluster::node_snapshot>& reply, work_kind kind) {
   for (; number < home->size() && !snapshot->peers.empty(); ++number) {
-    auto why = errc::none;
-    if (const auto next = home->shards().handle(number, why))
+    const auto next = home->shards().handle(number);
+    if (next)
       return run_in<shard>(
-          next,
+          *next,
           [=](shard& self) {
             snapshot->shards.push_back(self.replicas());
             if (self.stats().lives_refused > 0) snapshot->rejects_incarnations = true;
             add_shards(home, number + 1, snapshot, reply, kind);
           },
           kind);
-    if (why != errc::ignored) return reply(make_error(why));
+    if (next.error() != errc::ignored) return reply(make_error(next.error()));
   }
   reply(std::move(*snapshot));
 }
@@ -39,8 +39,8 @@ void add_shards(const std::shared_ptr<tracker_state>& home, std::size_t number,
 void collect_snapshot(const std::shared_ptr<tracker_state>& home, const node_state& node,
                       const reply_to<cluster::node_snapshot>& done, work_kind kind) {
   if (const auto why = node.refusal()) return done(make_error(why.code, why.message));
-  const ticket<cluster::node_snapshot> reply{
-      std::make_shared<call_result<cluster::node_snapshot>>(done), errc::shutting_down};
+  const shared_reply reply{
+      to_result{std::make_shared<call_result<cluster::node_snapshot>>(done), errc::shutting_down}};
   const auto take_peers = [home, reply, kind](expected<cluster::peer_list> peers) {
     if (!peers) return reply(peers.error());
     const auto snapshot = std::make_shared<cluster::node_snapshot>();

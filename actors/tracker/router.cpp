@@ -50,8 +50,7 @@ std::vector<std::size_t> tracker_request::shards(std::optional<std::size_t> only
   if (only) return {*only};
   std::vector<std::size_t> result;
   for (std::size_t i = 0; i < home_->size(); ++i)
-    if (auto why = errc::none; home_->shards().handle(i, why) || why != errc::ignored)
-      result.push_back(i);
+    if (home_->shards().handle(i).error_or(errc::none) != errc::ignored) result.push_back(i);
   if (result.empty()) result.push_back(0); // It replies with `ignored`.
   return result;
 }
@@ -243,35 +242,31 @@ void tracker_request::stop(bool permdown, const reply_to<void>& reply) const {
 
 namespace {
 
-/// Returns a function that responds to the sender of `element`.
+/// The receiver of a pending reply to a message that has been in no mailbox.
 template <class Reply>
-reply_to<Reply> responder_for(caf::abstract_actor& self, caf::mailbox_element_ptr element) {
-  struct open_request {
-    cluster::held_actor sender; ///< It outlives the message.
-    caf::mailbox_element_ptr message;
-  };
-  auto sender = element->sender;
-  auto respond =
-      [from = caf::strong_actor_ptr{self.ctrl()},
-       // NOLINTNEXTLINE(performance-unnecessary-value-param): its value is moved, unless it is void
-       to = std::make_shared<open_request>(open_request{std::move(sender), std::move(element)})](
-          expected<Reply> reply) {
-        if (!reply)
-          compat::respond(from, *to->message, caf::make_message(std::move(reply.error())));
-        else if constexpr (std::is_void_v<Reply>)
-          compat::respond(from, *to->message, {});
-        else
-          compat::respond(from, *to->message, caf::make_message(std::move(*reply)));
-      };
-  return ticket<Reply>{std::make_shared<call_result<Reply>>(std::move(respond)),
-                       errc::shutting_down};
-}
+struct to_sender {
+  caf::strong_actor_ptr from;
+  cluster::held_actor sender; ///< It outlives the message.
+  caf::mailbox_element_ptr request;
+
+  void deliver(expected<Reply>&& reply) {
+    const auto open = std::move(*this); // Copies of the reply must not keep the sender.
+    hold_handles(reply);
+    if (!reply)
+      compat::respond(open.from, *open.request, caf::make_message(std::move(reply.error())));
+    else if constexpr (std::is_void_v<Reply>)
+      compat::respond(open.from, *open.request, {});
+    else
+      compat::respond(open.from, *open.request, caf::make_message(std::move(*reply)));
+  }
+  void fail() { deliver(make_error(errc::shutting_down)); }
+};
 
 template <class Message, class Reply = reply_of<Message>>
 void send_and_respond(const tracker_request& request, caf::abstract_actor& self,
                       caf::mailbox_element_ptr element) {
   const auto content = compat::take_content(*element);
-  const auto respond = responder_for<Reply>(self, std::move(element));
+  const shared_reply respond{to_sender<Reply>{self.ctrl(), element->sender, std::move(element)}};
   const auto& message = content.get_as<Message>(0);
   if (detail::is_incomplete(message)) return respond(make_error(errc::cannot_travel));
   request.route<Reply>(message, respond);

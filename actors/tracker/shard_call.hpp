@@ -43,14 +43,11 @@ shard_call make_shard_call(call_origin from, Message&& operation,
       return by.try_answer(operation, *result);
     };
   return {[message = std::forward<Message>(operation),
-           caller = thread_caller<Reply>{{result, errc::timed_out},
-                                         row.is_ask ? steady_now() : millis{0},
-                                         from.sender,
-                                         false,
+           caller = thread_caller<Reply>{shared_reply{to_result<Reply>{result, errc::timed_out}},
+                                         row.is_ask ? steady_now() : millis{0}, from.sender, false,
                                          from.author}](const expected<shard*>& receiver) {
-            auto& progress = caller.receipt.result();
-            if (!receiver) return progress.fail(receiver.error());
-            if (!progress.begins()) return;
+            if (!receiver) return caller.reply(receiver.error());
+            if (!caller.progress().begins()) return;
             (*receiver)->handle_call(message, caller);
           },
           row.kind == work_kind::track ? work_kind::change : row.kind, std::move(try_answer)};

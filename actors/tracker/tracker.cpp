@@ -71,9 +71,8 @@ std::size_t tracker::shard_of(std::string_view topic) const noexcept {
 }
 
 shard_actor tracker::shard(std::size_t number) const {
-  auto why = errc::none;
   if (!home_ || number >= home_->size()) return {};
-  return home_->shards().handle(number, why);
+  return home_->shards().handle(number).value_or(inner_shard{});
 }
 
 shard_actor tracker::as_actor() const { return home_ ? home_->supervisor() : shard_actor{}; }
@@ -128,7 +127,7 @@ void route_after_start(tracker_state& where, const std::shared_ptr<call_result<R
     if (failure) return result->fail(failure);
     if (!result->begins()) return;
     result->ends();
-    route(request, ticket<Reply>{result, errc::shutting_down});
+    route(request, shared_reply{to_result<Reply>{result, errc::shutting_down}});
   };
   if (where.start()->is_open()) return send({});
   where.start()->hold(std::move(send));

@@ -211,13 +211,12 @@ compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat:
   };
   if (start_->is_open()) return deliver(std::move(element), caller);
   start_->hold([this, route, deliver, alive = caf::strong_actor_ptr{ctrl()},
-                held = std::make_shared<caf::mailbox_element_ptr>(std::move(element))](
-                   const caf::error& failure) {
-    cluster::library_turn::hold((*held)->sender);
+                held = std::move(element)](const caf::error& failure) mutable {
+    cluster::library_turn::hold(held->sender);
     if (!failure || route == nullptr)
-      deliver(std::move(*held), nullptr);
-    else if ((*held)->mid.is_request())
-      compat::reject(**held, temporary_refusal((*held)->mid, failure));
+      deliver(std::move(held), nullptr);
+    else if (held->mid.is_request())
+      compat::reject(*held, temporary_refusal(held->mid, failure));
     else if (const auto shards = shards_.lock(); shards && !start_->failure())
       notify({notice_level::warning, "message_lost", code_of(failure), shards->node_name(),
               shards->name(), text_of(failure)});
@@ -273,9 +272,9 @@ expected<shard_actor> spawn_shard(caf::actor_system& system, const tracker_spec&
                                   std::size_t number, const cluster_node& node) {
   const auto shards = spawn_and_wait(system, spec, node, {false, number});
   if (!shards) return shards.error();
-  auto why = errc::none;
-  if (const auto handle = (*shards)->shards().handle(number, why)) return shard_actor{handle};
-  return make_error(why); // Its handler has stopped it already.
+  const auto handle = (*shards)->shards().handle(number);
+  if (!handle) return make_error(handle.error()); // Its handler has stopped it already.
+  return shard_actor{*handle};
 }
 
 } // namespace rollcall

@@ -80,11 +80,10 @@ void resolver::resolve(const resolve_msg& call, const reply_to<resolve_reply>& r
     };
   };
   for (const auto& [number, part] : by_shard) {
-    auto why = errc::none;
     if (number == shard_.number)
       all->add(part.positions, find_actors(part.who));
-    else if (const auto other = shard_.tracker.shards().handle(number, why))
-      shard_.requests.send<cluster::resolved>(other, cluster::find_actors{part.who}, part.bytes(),
+    else if (const auto other = shard_.tracker.shards().handle(number))
+      shard_.requests.send<cluster::resolved>(*other, cluster::find_actors{part.who}, part.bytes(),
                                               add_later(part));
     else
       all->finish_part();

@@ -8,23 +8,24 @@ using namespace fixture;
 TEST_CASE("a batch of tracks is published at once, and answered afterwards or not at all") {
   using rollcall::actors::track_batch;
   const bool fails = GENERATE(false, true);
+  const std::shared_ptr<rollcall::actors::tracker_state> no_tracker;
   notes events;
   test_system system;
-  const auto server = system.get().spawn([&events, fails](caf::event_based_actor* self) {
-    return caf::behavior{[&events, fails, self, batch = std::make_shared<track_batch>()](
-                             const rollcall::track_msg& call) {
-      auto promise = rollcall::compat::make_promise<rollcall::track_reply>(self);
-      batch->add({}, call.meta);
-      batch->defer(promise, {{{}, std::stoul(call.key)}});
-      if (!batch->full()) return promise;
-      if (fails)
-        batch->fail(errc::timed_out);
-      else
-        batch->release(*self, [&](std::span<rollcall::actors::unpublished_step> steps) {
-          events.add(std::to_string(steps.size()) + " up to " + steps.back().known->to_json());
-        });
-      return promise;
-    }};
+  const auto server = system.get().spawn([&, fails](caf::event_based_actor* self) {
+    return caf::behavior{
+        [&, fails, self, batch = std::make_shared<track_batch>()](const rollcall::track_msg& call) {
+          caf::delegated<rollcall::track_reply> later;
+          batch->add({}, call.meta);
+          batch->defer({*self, no_tracker, {}}, {{{}, std::stoul(call.key)}}, 0);
+          if (!batch->full()) return later;
+          if (fails)
+            batch->clear();
+          else
+            batch->release(*self, [&](std::span<rollcall::actors::unpublished_step> steps) {
+              events.add(std::to_string(steps.size()) + " up to " + steps.back().known->to_json());
+            });
+          return later;
+        }};
   });
   system.adopt(server);
   system.adopt(system.get().spawn([&events, server](caf::event_based_actor* self) {
