@@ -141,7 +141,7 @@ passages::opened passages::open(const std::string& asker, const std::string& nod
   auto& x = *core_;
   const auto no = [&](std::string why) {
     ++x.refused;
-    return opened{{}, {errc::limit_reached, std::move(why)}};
+    return opened{std::unexpect, problem{errc::limit_reached, std::move(why)}};
   };
   const auto now = process_clock::now();
   const std::lock_guard lock{x.mutex};
@@ -159,7 +159,7 @@ passages::opened passages::open(const std::string& asker, const std::string& nod
   if (ticket.empty()) return no("the relay cannot generate random numbers");
   if (auto full = x.tickets.issue({ticket, asker, node, std::move(where)}, instant_of(now)))
     return no(std::move(full.message));
-  return {std::move(ticket), {}};
+  return ticket;
 }
 
 bool passages::enter(int socket, std::string_view ticket) {

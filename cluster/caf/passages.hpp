@@ -1,6 +1,6 @@
 // Passes on links between two other nodes that cannot reach each other.
 //
-//     auto x = p.open("a", "b", where_b_is);   // x.ticket: for a
+//     auto x = p.open("a", "b", where_b_is);   // the ticket for a
 //     p.enter(fd, ticket);                     // a has connected, and greeted with it
 //
 // Each passage joins two connections and copies bytes between them. The two ends perform their
@@ -26,6 +26,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <memory>
 #include <string>
@@ -68,10 +69,8 @@ public:
   passages(const passages&) = delete;
   passages& operator=(const passages&) = delete;
 
-  struct opened {
-    std::string ticket;
-    rollcall::problem problem; ///< limit_reached
-  };
+  /// A ticket, or the error `limit_reached`.
+  using opened = std::expected<std::string, problem>;
   /// Makes a ticket for `asker`, for a passage to `node`. `where`: its address; if that is empty,
   /// the node is summoned when the asker has come.
   opened open(const std::string& asker, const std::string& node, address where);

@@ -57,17 +57,15 @@ std::string convert(const json::value& from, meta_value& to) {
 
 } // namespace
 
-std::variant<meta_value, std::string> to_meta_value(const json::value& x) {
+std::expected<meta_value, std::string> to_meta_value(const json::value& x) {
   meta_value result;
-  if (auto wrong = convert(x, result); !wrong.empty()) return wrong;
+  if (auto wrong = convert(x, result); !wrong.empty()) return std::unexpected{std::move(wrong)};
   return result;
 }
 
-std::variant<meta, std::string> to_meta(const json::value& x) {
-  if (!x.is_object()) return meta_must_be_a_map;
-  auto value = to_meta_value(x);
-  if (auto* wrong = std::get_if<std::string>(&value)) return std::move(*wrong);
-  return meta{std::get<meta_value>(value)};
+std::expected<meta, std::string> to_meta(const json::value& x) {
+  if (!x.is_object()) return std::unexpected{meta_must_be_a_map};
+  return to_meta_value(x).transform([](const meta_value& value) { return meta{value}; });
 }
 
 } // namespace rollcall

@@ -26,9 +26,9 @@ passages::opened virtual_relay::open(const mesh::open_passage& order) {
   auto secret = new_secret();
   auto full = tickets_.issue({secret, order.asker, order.node, order.where},
                              to_instant(home_.running_time()));
-  if (!full) return {std::move(secret), {}};
+  if (!full) return secret;
   ++counts_.refused;
-  return {{}, std::move(full)};
+  return std::unexpected{std::move(full)};
 }
 
 bool virtual_relay::enter(const socket_ptr& socket, std::string_view secret) {

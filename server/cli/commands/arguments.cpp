@@ -83,11 +83,11 @@ rollcall::meta arguments::meta(std::string_view name) {
   auto* x = find(name);
   if (!x) return {};
   auto read = to_meta(*x);
-  if (auto* why = std::get_if<std::string>(&read)) {
-    if (!problem_) problem_ = refusal{"bad_meta", std::move(*why)};
+  if (!read) {
+    if (!problem_) problem_ = refusal{"bad_meta", std::move(read.error())};
     return {};
   }
-  return std::get<rollcall::meta>(std::move(read));
+  return std::move(*read);
 }
 
 std::pair<std::int64_t, std::int64_t> arguments::range(std::string_view name) {

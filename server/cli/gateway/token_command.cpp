@@ -62,8 +62,8 @@ boost::json::object topics_claim(const std::vector<std::string>& rules) {
       return bad_argument{fmt::format("--allow \"{}\": {}", text, why)};
     };
     const auto parsed = gateway::parse_rule(text);
-    if (const auto* why = std::get_if<std::string>(&parsed)) throw wrong(*why);
-    const auto& rule = std::get<gateway::access_rule>(parsed);
+    if (!parsed) throw wrong(parsed.error());
+    const auto& rule = *parsed;
     for (const auto& pattern : rule.patterns) {
       if (rule.for_guests || !rule.conditions.empty() || !pattern.claims.empty())
         throw wrong(
@@ -100,7 +100,7 @@ boost::json::object token_claims(const token_options& options, std::chrono::seco
     const auto read = read_json(given, gateway::max_key_depth);
     const auto* value = std::get_if<boost::json::value>(&read);
     // An integer beyond 64 bits would lose digits.
-    if (value != nullptr && std::holds_alternative<meta_value>(to_meta_value(*value)))
+    if (value != nullptr && to_meta_value(*value))
       claims[name] = *value;
     else
       claims[name] = given;

@@ -76,31 +76,33 @@ std::string text_of(const json::object& from, json::string_view name) {
              : std::string{};
 }
 
-using event_or_error = std::variant<posted_event, http_reply>;
+using event_or_error = std::expected<posted_event, http_reply>;
 
 /// Reads an event with the sender of the request, who may be a user and not the backend.
 event_or_error read_posted(core& c, const api_request& r, const std::string& topic,
                            const std::string& event, std::string_view payload) {
   const auto as = decide(r.rights, {access_to::broadcast, topic});
   auto x = read_event(c.options, topic, event, payload, c.env.peers().max_bytes(), sender_json(as));
-  if (const auto* why = std::get_if<problem>(&x)) return problem_reply(*why);
+  if (const auto* why = std::get_if<problem>(&x)) return std::unexpected{problem_reply(*why)};
   if (as.role != caller_role::backend) {
     if (is_gateway_event(topic, event, false))
-      return error_reply(400, "bad_option", gateway_event_text);
+      return std::unexpected{error_reply(400, "bad_option", gateway_event_text)};
     if (const auto why = check_event(c.options, topic, event, payload, false))
-      return why->unauthorized ? error_reply(403, "unauthorized", why->message)
-                               : error_reply(400, "bad_frame", why->message);
+      return std::unexpected{why->unauthorized ? error_reply(403, "unauthorized", why->message)
+                                               : error_reply(400, "bad_frame", why->message)};
     if (const auto honest = without_sender(payload))
       return read_posted(c, r, topic, event, *honest);
   }
   posted_event result{std::get<backend_event>(std::move(x))};
   if (!c.access.asks_events(r.rights)) return result;
   auto read = payload_as_meta(payload);
-  if (const auto* why = std::get_if<std::string>(&read)) return error_reply(400, "bad_frame", *why);
+  if (const auto* why = std::get_if<std::string>(&read))
+    return std::unexpected{error_reply(400, "bad_frame", *why)};
   result.name = event;
   result.payload = std::get<meta>(std::move(read));
   if (result.payload.valid()) return result;
-  return problem_reply({result.payload.why(), std::string{describe(result.payload.why())}});
+  return std::unexpected{
+      problem_reply({result.payload.why(), std::string{describe(result.payload.why())}})};
 }
 
 struct realtime_message {
@@ -112,10 +114,10 @@ struct realtime_message {
 /// Reads an event as realtime-js wants to get it.
 event_or_error read_realtime(core& c, const api_request& r, const realtime_message& x) {
   const auto topic = "realtime:" + x.channel;
-  if (x.persist) return error_reply(400, "unsupported", nothing_is_stored);
+  if (x.persist) return std::unexpected{error_reply(400, "unsupported", nothing_is_stored)};
   if (x.is_private)
     if (const auto why = why_not_private(c.options, c.callers.rules(), topic); !why.empty())
-      return error_reply(403, "unauthorized", why);
+      return std::unexpected{error_reply(403, "unauthorized", why)};
   std::string whole = R"({"type":"broadcast","event":)";
   append_json_string(whole, x.event);
   whole.append(R"(,"payload":)").append(x.payload.empty() ? "{}" : x.payload).append("}");
@@ -132,9 +134,9 @@ publication read_publication(core& c, const api_request& r, const std::string& t
   const auto payload = member_text(r.body, "\"payload\"");
   const auto x =
       read_posted(c, r, topic, text_of(*body, "event"), payload.empty() ? "{}" : payload);
-  if (const auto* error = std::get_if<http_reply>(&x)) return *error;
+  if (!x) return x.error();
   static constexpr std::string_view known[] = {"event", "payload"};
-  return {{std::get<posted_event>(x)}, ignored_member(*body, known)};
+  return {{*x}, ignored_member(*body, known)};
 }
 
 /// Returns null if the body is missing or has another form.
@@ -165,8 +167,8 @@ publication read_realtime_batch(core& c, const api_request& r) {
                            {text_of(*one, "topic"), text_of(*one, "event"),
                             member_text(texts[i], "\"payload\""), asks_for(messages[i], "private"),
                             asks_for(messages[i], "persist")});
-    if (const auto* error = std::get_if<http_reply>(&x)) return *error;
-    events.push_back(std::get<posted_event>(std::move(x)));
+    if (!x) return x.error();
+    events.push_back(std::move(*x));
   }
   return {std::move(events), {}};
 }
@@ -183,8 +185,8 @@ publication read_realtime_single(core& c, const api_request& r, const std::strin
   };
   const auto x = read_realtime(
       c, r, {name, event, r.body, is_on("private"), is_on("persist") || is_on("persist[ttl]")});
-  if (const auto* error = std::get_if<http_reply>(&x)) return *error;
-  return {{std::get<posted_event>(x)}, {}};
+  if (!x) return x.error();
+  return {{*x}, {}};
 }
 
 } // namespace

@@ -37,9 +37,8 @@ void delete_lease(core& c, const api_request& r, const respond& to) {
 
 /// Names no topic for a request that `read_follow_request` rejects as malformed.
 std::vector<named_topic> topics_of_stream(const api_request& r) {
-  const auto read = read_follow_request(r.target, grant::all(), {});
-  const auto* wanted = std::get_if<follow_request>(&read);
-  if (wanted == nullptr) return {};
+  const auto wanted = read_follow_request(r.target, grant::all(), {});
+  if (!wanted) return {};
   return {{wanted->topics.text, wanted->topics.is_prefix}};
 }
 

@@ -26,9 +26,7 @@ std::string_view comment_text(std::string_view comment) {
   return comment.substr(std::min(comment.find_first_not_of("#; \t"), comment.size()));
 }
 
-bool is_valid_rule(std::string_view text) {
-  return std::holds_alternative<access_rule>(parse_rule(text));
-}
+bool is_valid_rule(std::string_view text) { return parse_rule(text).has_value(); }
 
 /// `condition` begins with a space.
 bool has_condition(std::string_view rule, const std::string& condition) {

@@ -94,7 +94,7 @@ void replace_large_numbers(json::value& x) {
     for (auto& one : *fields) replace_large_numbers(one.value());
   else if (x.is_uint64())
     x = json::serialize(x);
-  else if (x.is_double() && !std::holds_alternative<meta_value>(to_meta_value(x)))
+  else if (x.is_double() && !to_meta_value(x))
     x = nullptr; // it has lost digits
 }
 
@@ -116,7 +116,7 @@ meta storable_claims(const json::object& all) {
   meta_value::map kept;
   for (const auto& claim : all) {
     auto read = to_meta_value(claim.value());
-    if (auto* value = std::get_if<meta_value>(&read)) kept.emplace_back(claim.key(), std::move(*value));
+    if (read) kept.emplace_back(claim.key(), std::move(*read));
   }
   return meta{meta_value{std::move(kept)}};
 }

@@ -382,7 +382,7 @@ bool holds_for_all_users(const access_rule::condition& x) {
 } // namespace
 
 std::string rule_warning(const std::string& text) {
-  const auto rule = std::get<access_rule>(parse_rule(text));
+  const auto rule = parse_rule(text).value();
   const auto strong = rule.rights & (right::disconnect | right::backend);
   if (strong == 0 || !std::ranges::all_of(rule.conditions, holds_for_all_users)
       || std::ranges::none_of(rule.patterns, [](const auto& x) { return x.claims.empty(); }))
@@ -391,22 +391,23 @@ std::string rule_warning(const std::string& text) {
          + R"( to every user: add a condition that only trusted callers meet, such as "if role=service_role")";
 }
 
-std::variant<access_rule, std::string> parse_rule(std::string_view text) {
+std::expected<access_rule, std::string> parse_rule(std::string_view text) {
   text = text.substr(0, text.find_last_not_of("\r\n") + 1);
   if (text.size() > 1 && text.find_first_of("\"'") == 0
       && text.find(text.front(), 1) == text.size() - 1)
-    return "the quotes around it would be part of the rule: remove them";
+    return std::unexpected{"the quotes around it would be part of the rule: remove them"};
   if (std::any_of(text.begin(), text.end(), [](unsigned char c) { return c < 0x20 && c != '\t'; }))
-    return "a rule must be one line: use one --allow for each rule";
+    return std::unexpected{"a rule must be one line: use one --allow for each rule"};
   for (const std::string_view mark : {"\u00A0", "\u201C", "\u201D", "\u201E"})
     if (text.contains(mark))
-      return "it has a typographic quote or a no-break space: replace it with a plain one";
+      return std::unexpected{
+          "it has a typographic quote or a no-break space: replace it with a plain one"};
   const auto words = split_rule(text);
-  if (!words) return "the closing quote is missing";
+  if (!words) return std::unexpected{"the closing quote is missing"};
   access_rule rule;
   auto why = add_clauses(rule, *words);
   if (why.empty()) why = check_meaning(rule);
-  if (!why.empty()) return why;
+  if (!why.empty()) return std::unexpected{std::move(why)};
   for (auto& pattern : rule.patterns) pattern.shared_paths = shared_claim_paths(rule, pattern);
   return rule;
 }
@@ -416,9 +417,8 @@ std::variant<access_rules, std::string> access_rules::parse(const std::vector<st
   std::size_t patterns = 0;
   for (const auto& text : texts) {
     auto parsed = parse_rule(text);
-    if (const auto* why = std::get_if<std::string>(&parsed))
-      return "--allow \"" + text + "\": " + *why;
-    const auto& rule = result.rules_.emplace_back(std::get<access_rule>(std::move(parsed)));
+    if (!parsed) return "--allow \"" + text + "\": " + parsed.error();
+    const auto& rule = result.rules_.emplace_back(std::move(*parsed));
     patterns += rule.patterns.size();
     if (patterns > max_rule_patterns)
       return "--allow names more than " + std::to_string(max_rule_patterns)

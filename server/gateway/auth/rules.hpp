@@ -13,6 +13,7 @@
 #include "rollcall/gateway_options.hpp"
 
 #include <cstddef>
+#include <expected>
 #include <functional>
 #include <optional>
 #include <string>
@@ -45,7 +46,7 @@ struct access_rule {
 };
 
 /// Returns the rule, or what is wrong with it and what to write.
-std::variant<access_rule, std::string> parse_rule(std::string_view text);
+std::expected<access_rule, std::string> parse_rule(std::string_view text);
 
 /// Returns a warning if a valid rule gives `disconnect` or `backend` to all users; otherwise empty.
 std::string rule_warning(const std::string& text);

@@ -242,7 +242,9 @@ std::variant<meta, std::string> payload_as_meta(std::string_view text) {
   if (auto data = meta::from_json(text); data.valid()) return data;
   auto read = read_json(text, max_frame_depth); // to word the errors as those of a join
   if (auto* why = std::get_if<std::string>(&read)) return std::move(*why);
-  return to_meta(std::get<boost::json::value>(read));
+  auto data = to_meta(std::get<boost::json::value>(read));
+  if (!data) return std::move(data.error());
+  return std::move(*data);
 }
 
 } // namespace rollcall::gateway

@@ -41,18 +41,16 @@ bool read_join_presence(const boost::json::object& from, join_request& x) {
   }
   if (const auto* data = from.if_contains("meta"); data != nullptr && !data->is_null()) {
     auto read = to_meta(*data);
-    if (const auto* why = std::get_if<std::string>(&read))
-      return reject_join(x, join_part::presence, "bad_meta", *why);
-    x.data = std::get<meta>(std::move(read));
+    if (!read) return reject_join(x, join_part::presence, "bad_meta", read.error());
+    x.data = std::move(*read);
   }
   return true;
 }
 
 bool read_join_payload(const boost::json::value& from, join_request& x) {
   auto read = to_meta(from);
-  if (const auto* why = std::get_if<std::string>(&read))
-    return reject_join(x, join_part::payload, "bad_payload", *why);
-  x.payload = std::get<meta>(std::move(read));
+  if (!read) return reject_join(x, join_part::payload, "bad_payload", read.error());
+  x.payload = std::move(*read);
   return x.payload.valid()
          || reject_join(x, join_part::payload, to_string(x.payload.why()),
                         describe(x.payload.why()));

@@ -75,7 +75,9 @@ realtime_presence read_realtime_presence(const json::value& payload) {
   if (what != nullptr && *what == "untrack") return {realtime_presence::kind::untrack};
   if (what == nullptr || *what != "track") return {};
   const auto* data = member(&payload, "payload");
-  return {realtime_presence::kind::track, data == nullptr ? meta{} : to_meta(*data)};
+  auto read = data == nullptr ? meta{} : to_meta(*data);
+  if (!read) return {realtime_presence::kind::track, std::move(read.error())};
+  return {realtime_presence::kind::track, std::move(*read)};
 }
 
 bool asks_for(const json::value& x, std::string_view setting) {

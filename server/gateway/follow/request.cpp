@@ -39,26 +39,28 @@ bool followed_topics::resume(std::string_view id) {
   return true;
 }
 
-std::variant<follow_request, http_reply> read_follow_request(const url& target, const grant& rights,
-                                                             std::string address) {
+std::expected<follow_request, http_reply>
+read_follow_request(const url& target, const grant& rights, std::string address) {
   std::vector<followed_topics> named;
   for (const auto& [name, value] : target.query)
     if (name == "topic" || name == "prefix") named.push_back({value, name == "prefix"});
   if (named.size() != 1)
-    return error_reply(400, "bad_request",
-                       "a stream must have exactly one topic or one prefix: use ?topic=room:1, "
-                       "?prefix=room: or, for all topics, ?prefix=");
+    return std::unexpected{
+        error_reply(400, "bad_request",
+                    "a stream must have exactly one topic or one prefix: use ?topic=room:1, "
+                    "?prefix=room: or, for all topics, ?prefix=")};
   auto& topics = named.front();
   const auto max_bytes = limits{}.max_topic_bytes;
   if (topics.text.size() > max_bytes || (topics.text.empty() && !topics.is_prefix))
-    return error_reply(400, "bad_topic",
-                       "the topic or prefix must have 1 to " + std::to_string(max_bytes)
-                           + " bytes");
+    return std::unexpected{
+        error_reply(400, "bad_topic",
+                    "the topic or prefix must have 1 to " + std::to_string(max_bytes) + " bytes")};
   // Permissions are written as "room:*". As a prefix that would match nothing, and never say so.
   if (topics.is_prefix && topics.text.ends_with('*'))
-    return error_reply(400, "bad_topic", "a prefix is not a pattern: remove the * at its end");
+    return std::unexpected{
+        error_reply(400, "bad_topic", "a prefix is not a pattern: remove the * at its end")};
   const access_request wanted{access_to::read, topics.text, {}, topics.is_prefix};
-  if (auto denied = missing_permission(rights, wanted)) return *std::move(denied);
+  if (auto denied = missing_permission(rights, wanted)) return std::unexpected{*std::move(denied)};
   const auto role = decide(rights, wanted).role;
   const bool backend = role == caller_role::backend || role == caller_role::service;
   return follow_request{std::move(topics), rights.subject, std::move(address), rights.expires,

@@ -8,11 +8,11 @@
 #include "rollcall/gateway_options.hpp"
 
 #include <chrono>
+#include <expected>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
-#include <variant>
 
 namespace rollcall::gateway {
 
@@ -54,7 +54,7 @@ struct follow_request {
 
 /// Returns the request, or the response that rejects it. A prefix needs the permission `read` for
 /// all topics that can start with it, so that a stream never omits a topic in silence.
-std::variant<follow_request, http_reply> read_follow_request(const url&, const grant&,
-                                                             std::string address);
+std::expected<follow_request, http_reply> read_follow_request(const url&, const grant&,
+                                                              std::string address);
 
 } // namespace rollcall::gateway

@@ -167,7 +167,7 @@ void lease_handover::adopt(std::string_view description) {
   const peer_fields in{description};
   const auto name = peer_fields::text(in["lease"]);
   auto data = to_meta(in["meta"]);
-  if (!std::holds_alternative<meta>(data)) return;
+  if (!data) return;
   handover way;
   if (const auto* all = in["visited"].if_array())
     for (const auto& gateway : *all) way.visited.insert(peer_fields::text(gateway));
@@ -184,7 +184,7 @@ void lease_handover::adopt(std::string_view description) {
   auto& x = table_.remember(name, time_left);
   x.topic = in.name("topic");
   x.key = in.name("key");
-  x.meta = std::get<meta>(std::move(data));
+  x.meta = std::move(*data);
   x.ttl = in.duration("ttl");
   x.adopted = true;
   x.generation = generation;

@@ -21,29 +21,31 @@ std::optional<millis> ttl_of(const json::value& x) {
 
 } // namespace
 
-std::variant<lease_fields, http_reply> read_lease_fields(std::string_view body) {
+std::expected<lease_fields, http_reply> read_lease_fields(std::string_view body) {
   const auto read = read_json(body.empty() ? "{}" : body, max_frame_depth);
   if (const auto* why = std::get_if<std::string>(&read))
-    return error_reply(400, "bad_json", "the request body must be a JSON object: " + *why);
+    return std::unexpected{
+        error_reply(400, "bad_json", "the request body must be a JSON object: " + *why)};
   const auto* all = std::get<json::value>(read).if_object();
-  if (all == nullptr) return error_reply(400, "bad_json", "the request body must be a JSON object");
+  if (all == nullptr)
+    return std::unexpected{error_reply(400, "bad_json", "the request body must be a JSON object")};
   lease_fields result;
   if (const auto* x = all->if_contains("key")) {
     if (!x->is_string())
-      return error_reply(400, "bad_key", "key must be a string of 1 to 1024 bytes");
+      return std::unexpected{
+          error_reply(400, "bad_key", "key must be a string of 1 to 1024 bytes")};
     result.key = std::string(x->get_string().data(), x->get_string().size());
   }
   if (const auto* x = all->if_contains("meta")) {
     auto data = to_meta(*x);
-    if (const auto* why = std::get_if<std::string>(&data))
-      return error_reply(400, "bad_meta", *why);
-    result.data = std::get<meta>(std::move(data));
+    if (!data) return std::unexpected{error_reply(400, "bad_meta", data.error())};
+    result.data = std::move(*data);
   }
   if (const auto* x = all->if_contains("ttl")) {
     result.ttl = ttl_of(*x);
     if (!result.ttl)
-      return error_reply(400, "bad_ttl",
-                         R"(ttl must be a duration from 100ms to 24h, such as "10s")");
+      return std::unexpected{error_reply(
+          400, "bad_ttl", R"(ttl must be a duration from 100ms to 24h, such as "10s")")};
   }
   static constexpr std::string_view known[] = {"key", "meta", "ttl"};
   result.warning = ignored_member(*all, known);

@@ -9,6 +9,7 @@
 #include "json/read.hpp"
 
 #include <algorithm>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,7 +30,7 @@ struct lease_fields {
 };
 
 /// Returns the fields of a request's body, or the response that rejects it.
-std::variant<lease_fields, http_reply> read_lease_fields(std::string_view body);
+std::expected<lease_fields, http_reply> read_lease_fields(std::string_view body);
 /// Returns the meta with the claims of `meta_claims`. The backend may set those fields itself.
 meta lease_meta(const meta& given, const gateway_options&, const grant&);
 /// Returns the fields that `lease_meta` takes from the token of a user. Returns nothing for other

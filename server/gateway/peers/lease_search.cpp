@@ -20,9 +20,9 @@ static_assert(timing::search_timeout / timing::lease_round < std::int64_t{rounds
 void lease_search::begin(request r, respond to) {
   if (!parse_lease(r.name)) return to(no_such_lease());
   const auto read = read_lease_fields(r.body);
-  if (const auto* wrong = std::get_if<http_reply>(&read)) return to(*wrong);
+  if (!read) return to(read.error());
   // The gateway that has the lease does not get the token, so the claims are added here.
-  if (const auto& given = std::get<lease_fields>(read).data)
+  if (const auto& given = read->data)
     if (const auto data = lease_meta(*given, context_.options, r.rights); data != *given) {
       if (!data.valid()) return to(tracker_error({{}, to_string(data.why()), data.why()}));
       r.body = with_lease_meta(r.body, data);

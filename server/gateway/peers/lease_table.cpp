@@ -134,8 +134,8 @@ void lease_table::cancel(const std::string& name, const std::string& topic, inst
 void lease_table::create(const std::string& topic, std::string_view body, const grant& rights,
                          const respond& to) {
   auto read = read_lease_fields(body);
-  if (auto* wrong = std::get_if<http_reply>(&read)) return to(*wrong);
-  const auto& x = std::get<lease_fields>(read);
+  if (!read) return to(read.error());
+  const auto& x = *read;
   const auto key = x.key ? *x.key : rights.subject ? *rights.subject : context_.env.random_hex(16);
   if (auto denied = missing_permission(rights, {access_to::track, topic, key})) return to(*denied);
   const bool of_backend = is_backend(rights);
@@ -215,8 +215,8 @@ void lease_table::serve(const request& r, const local_result& done) {
       return done(http_reply{lease_located, out.close('}').take()});
     }
     auto read = read_lease_fields(r.body);
-    if (auto* wrong = std::get_if<http_reply>(&read)) return done(*wrong);
-    auto& wanted = std::get<lease_fields>(read);
+    if (!read) return done(read.error());
+    auto& wanted = *read;
     if (context_.stopping) // `hand_over` has left the lease here
       wanted.warning.append(wanted.warning.empty() ? "" : "; ").append(lease_will_be_lost);
     if (wanted.key && *wanted.key != x.key)

@@ -576,8 +576,8 @@ private:
   void follow(const url& target, const grant& rights) {
     if (core_.check_retiring()) return refuse(503, "shutting_down", stopping);
     auto read = read_follow_request(target, rights, client_address());
-    if (auto* refusal = std::get_if<http_reply>(&read)) return reply(std::move(*refusal));
-    auto& wanted = std::get<follow_request>(read);
+    if (!read) return reply(std::move(read.error()));
+    auto& wanted = *read;
     if (const auto why = core_.access.ban_rejection(rights, wanted.topics.is_prefix ? "" : wanted.topics.text))
       return reply(*why);
     core_.apply_bans(wanted);

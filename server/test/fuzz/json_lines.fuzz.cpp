@@ -42,9 +42,9 @@ void members(const command& cmd) {
   if (meta_of.ok() && m.valid()) {
     const auto text = m.view().to_json();
     const auto back = to_meta_value(as_json(text));
-    must(std::holds_alternative<meta_value>(back), "a meta as JSON is a meta");
+    must(back.has_value(), "a meta as JSON is a meta");
     // The first conversion replaces bytes that are no UTF-8. Further ones change nothing.
-    const meta once{std::get<meta_value>(back)};
+    const meta once{*back};
     must(once.view().to_json() == text, "a meta is the same after a round trip");
     must(meta::from_bytes(m.bytes()) == m, "a meta's bytes are canonical");
   } else if (meta_of.ok()) {

@@ -78,12 +78,12 @@ TEST_CASE("json: the error says where the text is wrong", "[json]") {
 TEST_CASE("json: a meta with an integer beyond int64 is refused with the way out", "[json]") {
   for (auto text : {R"({"x":9223372036854775808})", R"({"x":[18446744073709551616]})"}) {
     const auto x = to_meta(good(text));
-    REQUIRE(std::holds_alternative<std::string>(x));
-    CHECK(mentions(std::get<std::string>(x), "send it as a string"));
+    REQUIRE_FALSE(x);
+    CHECK(mentions(x.error(), "send it as a string"));
   }
-  CHECK(std::holds_alternative<std::string>(to_meta(good("[]"))));
+  CHECK_FALSE(to_meta(good("[]")));
   const auto x = to_meta(good(R"({"x":9223372036854775807,"y":0.1,"z":1e999})"));
-  CHECK(std::get<meta>(x).view().to_json() == R"({"x":9223372036854775807,"y":0.1,"z":1e999})");
+  CHECK(x->view().to_json() == R"({"x":9223372036854775807,"y":0.1,"z":1e999})");
 }
 
 TEST_CASE("json: a member that nothing reads is named with the nearest name", "[json]") {

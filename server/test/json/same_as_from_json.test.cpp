@@ -14,8 +14,7 @@ std::optional<rollcall::meta> meta_by_boost(const std::string& text) {
   const auto parsed = rollcall::read_json(text, 32);
   if (!std::holds_alternative<boost::json::value>(parsed)) return std::nullopt;
   const auto converted = rollcall::to_meta(std::get<boost::json::value>(parsed));
-  const auto* x = std::get_if<rollcall::meta>(&converted);
-  return x != nullptr && x->valid() ? std::optional{*x} : std::nullopt;
+  return converted && converted->valid() ? std::optional{*converted} : std::nullopt;
 }
 
 } // namespace

@@ -220,8 +220,8 @@ TEST_CASE("passages: bytes pass both ways, and the end of either side reaches th
   mute_listener far;
   pair_of_sockets asker;
   const auto made = p.open("a", "b", parse_address(far.address()).value());
-  REQUIRE(made.ticket.size() == ticket_size);
-  REQUIRE(p.enter(asker.far.release(), made.ticket));
+  REQUIRE(made.value().size() == ticket_size);
+  REQUIRE(p.enter(asker.far.release(), *made));
   const descriptor b{far.accept_for(60s)};
   REQUIRE(b);
   const std::string large(3'000'000, 'y'); // more than all buffers on the way
@@ -251,7 +251,7 @@ TEST_CASE("passages: a node that only connects to others is summoned when the as
                ticket = std::move(x);
              }};
   pair_of_sockets a, b;
-  REQUIRE(p.enter(a.far.release(), p.open("a", "b", {}).ticket));
+  REQUIRE(p.enter(a.far.release(), p.open("a", "b", {}).value()));
   write_to(a.near.get(), "first");
   REQUIRE(eventually([&] {
     const std::lock_guard lock{mutex};
@@ -271,23 +271,23 @@ TEST_CASE("passages: a ticket is used once and in time, and each node gets a lim
   few.most_per_node = 2;
   passages p{few, nobody};
   const auto first = p.open("a", "b", {}), second = p.open("a", "b", {});
-  CHECK(first.ticket != second.ticket);
-  CHECK(p.open("a", "b", {}).problem.code == errc::limit_reached);
-  CHECK_FALSE(p.open("c", "b", {}).problem);
-  CHECK(p.open("d", "b", {}).problem.code == errc::limit_reached);
+  CHECK(first.value() != second.value());
+  CHECK(p.open("a", "b", {}).error_or({}).code == errc::limit_reached);
+  CHECK(p.open("c", "b", {}));
+  CHECK(p.open("d", "b", {}).error_or({}).code == errc::limit_reached);
   pair_of_sockets one, two, three, four;
-  CHECK(p.enter(one.far.release(), first.ticket));
-  CHECK_FALSE(p.enter(two.far.release(), first.ticket));
+  CHECK(p.enter(one.far.release(), *first));
+  CHECK_FALSE(p.enter(two.far.release(), *first));
   CHECK(read_from(two.near.get(), 1).empty()); // closed
   CHECK_FALSE(p.enter(three.far.release(), ""));
-  CHECK_FALSE(p.enter(four.far.release(), second.ticket.substr(1)));
-  CHECK(p.open("a", "b", {}).problem.code == errc::limit_reached);
+  CHECK_FALSE(p.enter(four.far.release(), second->substr(1)));
+  CHECK(p.open("a", "b", {}).error_or({}).code == errc::limit_reached);
 
   passage_limits short_life;
   short_life.ticket_life = 0ms;
   passages q{short_life, nobody};
   pair_of_sockets late;
-  CHECK_FALSE(q.enter(late.far.release(), q.open("a", "b", {}).ticket));
+  CHECK_FALSE(q.enter(late.far.release(), q.open("a", "b", {}).value()));
   CHECK(q.counts().refused == 1);
 }
 
@@ -302,8 +302,8 @@ TEST_CASE("passages: a process without file descriptors refuses them, until it h
   passages p{{}, nobody};
   const auto refused = p.open("a", "b", {});
   allow(usual.rlim_cur);
-  CHECK(refused.problem.code == errc::limit_reached);
-  CHECK_FALSE(p.open("a", "b", {}).problem);
+  CHECK(refused.error_or({}).code == errc::limit_reached);
+  CHECK(p.open("a", "b", {}));
 }
 
 TEST_CASE("a go-between that is silent takes no more room than other connections without a link") {
@@ -333,7 +333,7 @@ TEST_CASE("passages: all connections are closed at the end, also those that wait
   pair_of_sockets a;
   {
     passages p{{}, nobody};
-    REQUIRE(p.enter(a.far.release(), p.open("a", "b", {}).ticket));
+    REQUIRE(p.enter(a.far.release(), p.open("a", "b", {}).value()));
   }
   CHECK(read_from(a.near.get(), 1).empty());
 }

@@ -127,7 +127,7 @@ struct follow_fixture {
 
 unsigned follow_status(const std::string& query, const grant& rights = grant::all()) {
   const auto x = read_follow_request(*parse_url("/api/changes?" + query), rights, "");
-  return std::holds_alternative<http_reply>(x) ? std::get<http_reply>(x).status : 200;
+  return x ? 200 : x.error().status;
 }
 
 } // namespace
