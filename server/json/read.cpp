@@ -115,8 +115,8 @@ struct builder : syntax_check {
 
 } // namespace
 
-std::variant<json::value, std::string> read_json(std::string_view text, std::size_t max_depth,
-                                                 std::size_t first_line) {
+std::expected<json::value, std::string> read_json(std::string_view text, std::size_t max_depth,
+                                                  std::size_t first_line) {
   std::string space;
   text = without_half_pairs(text, space);
   json::parse_options options;
@@ -126,8 +126,9 @@ std::variant<json::value, std::string> read_json(std::string_view text, std::siz
   const auto read = parser.write_some(false, text.data(), text.size(), error);
   if (!error && read < text.size()) error = json::error::extra_data;
   if (!error) return parser.handler().values.release();
-  return json_position(text, read, first_line) + ": "
-         + (error == json::error::too_deep ? "the JSON is nested too deeply" : not_json);
+  return std::unexpected{
+      json_position(text, read, first_line) + ": "
+      + (error == json::error::too_deep ? "the JSON is nested too deeply" : not_json)};
 }
 
 bool is_json(std::string_view text, std::size_t max_depth) {

@@ -1,7 +1,7 @@
 // Reads JSON text of users into values of Boost.JSON.
 //
 //     auto x = read_json(R"({"n":12.917521550408111})", 64);
-//     if (auto* why = std::get_if<std::string>(&x)) ...   // "line 1, column 7: ..."
+//     if (!x) log(x.error());   // "line 1, column 7: ..."
 //
 // Beyond Boost.JSON 1.81:
 //   - Doubles are read exactly. Boost rounds 13 % of those with 17 digits wrongly.
@@ -18,15 +18,15 @@
 #include <boost/json/value.hpp>
 
 #include <cstddef>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <variant>
 
 namespace rollcall {
 
 /// Returns the value, or where the text is wrong, and why. `first_line`: the number of its first
 /// line, if it is a part of a file. Complexity: linear.
-std::variant<boost::json::value, std::string>
+std::expected<boost::json::value, std::string>
 read_json(std::string_view text, std::size_t max_depth, std::size_t first_line = 1);
 
 /// Returns true if the text is one JSON value. It builds no value, and so takes a fraction of the

@@ -38,8 +38,8 @@ bool is_blank(std::string_view line) noexcept {
 
 std::variant<command, bad_line> parse_command(std::string_view line, std::size_t number) {
   auto read = read_json(without_mark(line), max_json_depth, number);
-  if (const auto* why = std::get_if<std::string>(&read)) return no_json(*why);
-  auto* object = std::get<json::value>(read).if_object();
+  if (!read) return no_json(read.error());
+  auto* object = read->if_object();
   if (!object)
     return no_json("line " + std::to_string(number) + ": the value is valid JSON, but not an object");
   command result;

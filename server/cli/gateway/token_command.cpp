@@ -98,10 +98,9 @@ boost::json::object token_claims(const token_options& options, std::chrono::seco
       throw bad_argument{fmt::format("--claim \"{}\": the claim is already set: remove {}", text,
                                      name == "exp" ? "it, or give --ttl 0s" : "one")};
     const auto read = read_json(given, gateway::max_key_depth);
-    const auto* value = std::get_if<boost::json::value>(&read);
     // An integer beyond 64 bits would lose digits.
-    if (value != nullptr && to_meta_value(*value))
-      claims[name] = *value;
+    if (read && to_meta_value(*read))
+      claims[name] = *read;
     else
       claims[name] = given;
   }

@@ -16,7 +16,6 @@
 #include <cstdlib>
 #include <string_view>
 #include <utility>
-#include <variant>
 
 namespace rollcall::tool {
 
@@ -68,9 +67,8 @@ std::string string_in(const json::object& x, std::string_view name) {
 
 /// Returns the empty object if the text is none.
 json::object object_in(const std::string& text) {
-  auto read = read_json(text, 64);
-  auto* value = std::get_if<json::value>(&read);
-  return value != nullptr && value->is_object() ? std::move(value->get_object()) : json::object{};
+  auto value = read_json(text, 64);
+  return value && value->is_object() ? std::move(value->get_object()) : json::object{};
 }
 
 /// Asks the node at this health address through its Unix socket. Returns an object; or nothing,

@@ -99,9 +99,9 @@ void read_journal(std::string_view line, std::string_view topic, std::string_vie
     if (++found.unreadable == 1) found.why = printable(why);
   };
   const auto parsed = read_json(without_mark(line), max_json_depth, found.lines);
-  if (const auto* why = std::get_if<std::string>(&parsed)) return refuse(*why);
+  if (!parsed) return refuse(parsed.error());
   const auto at = [&] { return "line " + std::to_string(found.lines) + ": "; };
-  const auto* x = std::get<json::value>(parsed).if_object();
+  const auto* x = parsed->if_object();
   if (x == nullptr || !(x->contains("lost") || x->contains("what")))
     return refuse(at() + "this is not a journal entry");
   const auto at_ms = static_cast<std::int64_t>(number_in(*x, "wall"));

@@ -126,9 +126,9 @@ event_or_error read_realtime(core& c, const api_request& r, const realtime_messa
 
 publication read_publication(core& c, const api_request& r, const std::string& topic) {
   const auto read = read_json(r.body, max_frame_depth);
-  if (const auto* why = std::get_if<std::string>(&read))
-    return error_reply(400, "bad_json", "the request body must be a JSON object: " + *why);
-  const auto* body = std::get<json::value>(read).if_object();
+  if (!read)
+    return error_reply(400, "bad_json", "the request body must be a JSON object: " + read.error());
+  const auto* body = read->if_object();
   if (body == nullptr)
     return error_reply(400, "bad_json", R"(the request body must be {"event","payload"})");
   const auto payload = member_text(r.body, "\"payload\"");
@@ -140,15 +140,15 @@ publication read_publication(core& c, const api_request& r, const std::string& t
 }
 
 /// Returns null if the body is missing or has another form.
-const json::array* batch_messages(const json::value* body) {
-  const auto* fields = body == nullptr ? nullptr : body->if_object();
+const json::array* batch_messages(const std::expected<json::value, std::string>& body) {
+  const auto* fields = body ? body->if_object() : nullptr;
   const auto* list = fields == nullptr ? nullptr : fields->if_contains("messages");
   return list == nullptr ? nullptr : list->if_array();
 }
 
 publication read_realtime_batch(core& c, const api_request& r) {
   const auto read = read_json(r.body, max_frame_depth);
-  const auto* list = batch_messages(std::get_if<json::value>(&read));
+  const auto* list = batch_messages(read);
   if (list == nullptr)
     return error_reply(400, "bad_json",
                        R"(the request body must be {"messages":[{"topic","event","payload"}]})");
@@ -177,8 +177,7 @@ publication read_realtime_single(core& c, const api_request& r, const std::strin
                                  const std::string& event) {
   // The body becomes a part of a larger text, so it must be one value by itself.
   const auto body = read_json(r.body.empty() ? "{}" : r.body, max_frame_depth);
-  if (const auto* why = std::get_if<std::string>(&body))
-    return error_reply(400, "bad_frame", "the payload is not JSON: " + *why);
+  if (!body) return error_reply(400, "bad_frame", "the payload is not JSON: " + body.error());
   const auto is_on = [&](std::string_view parameter) {
     const auto value = r.target.parameter(parameter);
     return !value.empty() && value != "false";
@@ -197,7 +196,7 @@ std::vector<named_topic> topics_in_batch(const api_request& r) {
     return {{"realtime:", true}};
   std::vector<named_topic> all;
   const auto read = read_json(r.body, max_frame_depth);
-  if (const auto* messages = batch_messages(std::get_if<json::value>(&read)))
+  if (const auto* messages = batch_messages(read))
     for (const auto& x : *messages)
       if (x.is_object()) all.push_back({"realtime:" + text_of(x.get_object(), "topic")});
   return all;
@@ -228,9 +227,8 @@ std::optional<http_reply> reject_unknown(const api_request& r, std::string_view 
   for (const auto& [name, value] : r.target.query)
     if (name != "token" && name != "apikey" && std::ranges::count(known.parameters, name) == 0)
       return unknown("parameter", name);
-  auto read = read_json(r.body.empty() ? "{}" : r.body, max_frame_depth);
-  auto* value = std::get_if<json::value>(&read);
-  if (value == nullptr || !value->is_object())
+  auto value = read_json(r.body.empty() ? "{}" : r.body, max_frame_depth);
+  if (!value || !value->is_object())
     return error_reply(400, "bad_json", "the request body must be a JSON object");
   for (const auto& field : value->get_object())
     if (const std::string_view name{field.key()}; std::ranges::count(known.fields, name) == 0)

@@ -119,10 +119,8 @@ std::vector<named_topic> topics_of_route(const route& x, const api_request& r) {
 
 /// Returns the key that a request for a new lease names, if any.
 std::string key_in_body(std::string_view body) {
-  const auto read = read_json(body, max_frame_depth);
-  const auto* all = std::get_if<boost::json::value>(&read);
-  const auto* key =
-      all != nullptr && all->is_object() ? all->get_object().if_contains("key") : nullptr;
+  const auto all = read_json(body, max_frame_depth);
+  const auto* key = all && all->is_object() ? all->get_object().if_contains("key") : nullptr;
   return key != nullptr && key->is_string() ? std::string{key->get_string().subview()} : "";
 }
 

@@ -128,8 +128,7 @@ std::string encode_base64url(std::string_view bytes) {
 
 std::optional<json_web_keys> read_json_web_keys(std::string_view text) {
   const auto read = read_json(text, max_key_depth);
-  const auto* value = std::get_if<json::value>(&read);
-  const auto* top = value != nullptr ? value->if_object() : nullptr;
+  const auto* top = read ? read->if_object() : nullptr;
   if (top == nullptr) return std::nullopt;
   json_web_keys result;
   const auto* set = top->if_contains("keys");

@@ -65,8 +65,7 @@ std::string take_json_string(std::string_view& text) {
   text.remove_prefix(literal.size());
   if (!literal.contains('\\')) return std::string{literal.substr(1, end - 1)};
   const auto read = read_json(literal, 1);
-  const auto* value = std::get_if<boost::json::value>(&read);
-  return value == nullptr ? std::string{} : std::string{value->get_string().subview()};
+  return read ? std::string{read->get_string().subview()} : std::string{};
 }
 
 /// Returns true if the JSON text is an object with this field.

@@ -313,7 +313,7 @@ std::string signing_keys::add_public_keys(std::string_view file) {
     if (why.empty() && keys_.empty())
       why = "its key does not match the algorithm in its alg field: correct or remove that field";
   } else if (text[text.find_first_not_of(" \t\r\n")] == '{') {
-    why = "its JSON cannot be read: " + std::get<std::string>(read_json(text, max_key_depth));
+    why = "its JSON cannot be read: " + read_json(text, max_key_depth).error_or("");
   } else {
     why = has_text_before_keys(text) ? text_before_keys : add_pem(text);
   }

@@ -81,7 +81,7 @@ std::optional<serializer> serializer_of(std::string_view vsn) noexcept {
 }
 
 json::value frame::parse_payload() const {
-  return std::get<json::value>(read_json(payload_text, max_frame_depth));
+  return read_json(payload_text, max_frame_depth).value();
 }
 
 std::variant<frame, bad_frame> decode_frame(std::string_view text, serializer form) {
@@ -98,8 +98,8 @@ std::variant<frame, bad_frame> parse_frame(std::string_view text, serializer for
   std::string space;
   text = without_half_pairs(text, space);
   auto read = read_json(text, max_frame_depth);
-  if (auto* why = std::get_if<std::string>(&read)) return bad_frame{"a frame must be JSON: " + *why};
-  auto taken = parts_of(std::get<json::value>(std::move(read)), form);
+  if (!read) return bad_frame{"a frame must be JSON: " + read.error()};
+  auto taken = parts_of(std::move(*read), form);
   if (auto* why = std::get_if<std::string>(&taken)) return bad_frame{std::move(*why)};
   auto& x = std::get<parts>(taken);
   frame result;
@@ -159,7 +159,7 @@ std::variant<frame, bad_frame> decode_binary(std::string_view bytes) {
   append_json_string(payload, part[3]);
   if (!part[4].empty())
     if (const auto metadata = read_json(part[4], max_frame_depth);
-        metadata.index() == 0 && asks_for(std::get<json::value>(metadata), "persist"))
+        metadata && asks_for(*metadata, "persist"))
       payload += R"(,"persist":true)";
   payload.append(R"(,"payload":)").append(rest).append("}");
   auto read = decode_frame(encode_push(bad.join_ref, bad.ref, bad.topic, "broadcast", payload));
@@ -240,9 +240,7 @@ std::string reason(std::string_view code, std::string_view message) {
 
 std::variant<meta, std::string> payload_as_meta(std::string_view text) {
   if (auto data = meta::from_json(text); data.valid()) return data;
-  auto read = read_json(text, max_frame_depth); // to word the errors as those of a join
-  if (auto* why = std::get_if<std::string>(&read)) return std::move(*why);
-  auto data = to_meta(std::get<boost::json::value>(read));
+  auto data = read_json(text, max_frame_depth).and_then(to_meta); // to word the errors as those of a join
   if (!data) return std::move(data.error());
   return std::move(*data);
 }

@@ -20,10 +20,8 @@ std::variant<backend_event, problem> read_event(const gateway_options& options,
   std::string space;
   payload = without_half_pairs(payload, space);
   const auto read = read_json(payload, max_frame_depth);
-  if (const auto* why = std::get_if<std::string>(&read))
-    return problem{errc::bad_frame, "the payload is not JSON: " + *why};
-  if (!std::get<boost::json::value>(read).is_object())
-    return problem{errc::bad_frame, "the payload must be a JSON object"};
+  if (!read) return problem{errc::bad_frame, "the payload is not JSON: " + read.error()};
+  if (!read->is_object()) return problem{errc::bad_frame, "the payload must be a JSON object"};
   if (const auto why = check_event(options, topic, event, payload, true))
     return problem{errc::bad_frame, std::string{why->message}};
   backend_event result{topic, encode_tail(topic, event, payload)};

@@ -23,10 +23,10 @@ std::optional<millis> ttl_of(const json::value& x) {
 
 std::expected<lease_fields, http_reply> read_lease_fields(std::string_view body) {
   const auto read = read_json(body.empty() ? "{}" : body, max_frame_depth);
-  if (const auto* why = std::get_if<std::string>(&read))
+  if (!read)
     return std::unexpected{
-        error_reply(400, "bad_json", "the request body must be a JSON object: " + *why)};
-  const auto* all = std::get<json::value>(read).if_object();
+        error_reply(400, "bad_json", "the request body must be a JSON object: " + read.error())};
+  const auto* all = read->if_object();
   if (all == nullptr)
     return std::unexpected{error_reply(400, "bad_json", "the request body must be a JSON object")};
   lease_fields result;

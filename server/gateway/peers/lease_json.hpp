@@ -14,7 +14,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 
 namespace rollcall::gateway {
 
@@ -51,8 +50,7 @@ void append_peer_name(json_writer&, const std::string& field, std::string_view n
 class peer_fields {
 public:
   explicit peer_fields(std::string_view text) {
-    auto read = read_json(text, max_frame_depth + 1);
-    if (auto* x = std::get_if<boost::json::value>(&read); x != nullptr && x->is_object())
+    if (auto x = read_json(text, max_frame_depth + 1); x && x->is_object())
       all_ = std::move(x->get_object());
   }
   const boost::json::value& operator[](const char* name) const {

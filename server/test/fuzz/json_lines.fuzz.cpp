@@ -19,8 +19,8 @@ namespace json = boost::json;
 json::value as_json(const std::string& text) {
   must(text.find('\n') == std::string::npos, "an answer is one line");
   auto read = read_json(text, 2 * max_json_depth);
-  must(std::holds_alternative<json::value>(read), "an answer is JSON");
-  return std::get<json::value>(std::move(read));
+  must(read.has_value(), "an answer is JSON");
+  return std::move(*read);
 }
 
 void members(const command& cmd) {

@@ -16,14 +16,14 @@ namespace {
 
 json::value good(std::string_view text) {
   auto x = read_json(text, 16);
-  if (auto* why = std::get_if<std::string>(&x)) FAIL(*why);
-  return std::get<json::value>(std::move(x));
+  if (!x) FAIL(x.error());
+  return std::move(*x);
 }
 
 std::string bad(std::string_view text) {
   const auto x = read_json(text, 16);
-  REQUIRE(std::holds_alternative<std::string>(x));
-  return std::get<std::string>(x);
+  REQUIRE_FALSE(x);
+  return x.error();
 }
 
 bool mentions(const std::string& text, std::string_view part) {
@@ -71,7 +71,7 @@ TEST_CASE("json: the error says where the text is wrong", "[json]") {
   for (const auto* text : {R"({"a":NaN})", R"({"a":1 // one)", R"({"a":1)", "\"caf\xe9\""})
     CHECK(mentions(bad(text), "valid JSON"));
   CHECK(mentions(bad("{\n  \"name\": \"J\u00f6rg\"\n  \"x\": 1 }"), "line 3, column 3: "));
-  CHECK(mentions(std::get<std::string>(read_json("{\"\u00f6\":x}", 16, 7)), "line 7, column 6: "));
+  CHECK(mentions(read_json("{\"\u00f6\":x}", 16, 7).error_or(""), "line 7, column 6: "));
   CHECK(mentions(bad(std::string(17, '[') + std::string(17, ']')), "too deep"));
 }
 

@@ -11,9 +11,7 @@
 namespace {
 
 std::optional<rollcall::meta> meta_by_boost(const std::string& text) {
-  const auto parsed = rollcall::read_json(text, 32);
-  if (!std::holds_alternative<boost::json::value>(parsed)) return std::nullopt;
-  const auto converted = rollcall::to_meta(std::get<boost::json::value>(parsed));
+  const auto converted = rollcall::read_json(text, 32).and_then(rollcall::to_meta);
   return converted && converted->valid() ? std::optional{*converted} : std::nullopt;
 }
 
