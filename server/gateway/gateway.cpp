@@ -461,8 +461,8 @@ caf::error server::broadcast_json(const std::string& topic, const std::string& e
   auto& c = impl_->shared;
   if (impl_->stop_called) return stopped_error();
   auto x = read_event(c.options, topic, event, payload, c.links->max_bytes());
-  if (const auto* why = std::get_if<problem>(&x)) return make_error(why->code, why->message);
-  auto& checked = std::get<backend_event>(x);
+  if (!x) return make_error(x.error().code, x.error().message);
+  auto& checked = *x;
   const auto bytes = backend_queue::memory_of(checked);
   if (!impl_->credit.take(bytes, !impl_->is_own_thread())) {
     if (impl_->stop_called) return stopped_error();
@@ -573,9 +573,9 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   for (const auto& rule : c.options.allow) x->tell(rule_warning(rule));
   if (!c.options.jwt_key_url.empty()) {
     auto started = key_fetcher::start(c, c.io);
-    if (const auto* wrong = std::get_if<problem>(&started))
-      return make_error(wrong->code, wrong->message);
-    c.provider = std::get<0>(std::move(started));
+    if (!started)
+      return make_error(started.error().code, started.error().message);
+    c.provider = std::move(*started);
     c.callers.published = &c.provider->published();
   }
   if (const auto wrong = c.restore_bans()) return make_error(wrong.code, wrong.message);

@@ -54,16 +54,12 @@ std::unique_ptr<gateway::tokens> load_verifier(const gateway::gateway_options& o
 }
 
 gateway::signing_keys fetch_published_keys(const gateway::gateway_options& o) {
-  const auto client = gateway::https_client::make(
-      std::get<0>(gateway::parse_https_url(o.jwt_key_url)), o.jwt_ca_file);
-  if (const auto* why = std::get_if<std::string>(&client))
-    throw bad_argument{"--jwt-ca-file: " + *why};
-  const auto value_of = [](auto result) {
-    if (const auto* failure = std::get_if<gateway::fetch_failure>(&result))
-      throw bad_argument{"--jwt-key-url: " + failure->why};
-    return std::get<0>(std::move(result));
-  };
-  return value_of(gateway::read_key_response(value_of(std::get<0>(client).get_and_wait())));
+  const auto client =
+      gateway::https_client::make(gateway::parse_https_url(o.jwt_key_url).value(), o.jwt_ca_file);
+  if (!client) throw bad_argument{"--jwt-ca-file: " + client.error()};
+  auto keys = client->get_and_wait().and_then(gateway::read_key_response);
+  if (!keys) throw bad_argument{"--jwt-key-url: " + keys.error().why};
+  return std::move(*keys);
 }
 
 gateway::admission admit_token(const explain_options& x,

@@ -83,7 +83,7 @@ event_or_error read_posted(core& c, const api_request& r, const std::string& top
                            const std::string& event, std::string_view payload) {
   const auto as = decide(r.rights, {access_to::broadcast, topic});
   auto x = read_event(c.options, topic, event, payload, c.env.peers().max_bytes(), sender_json(as));
-  if (const auto* why = std::get_if<problem>(&x)) return std::unexpected{problem_reply(*why)};
+  if (!x) return std::unexpected{problem_reply(x.error())};
   if (as.role != caller_role::backend) {
     if (is_gateway_event(topic, event, false))
       return std::unexpected{error_reply(400, "bad_option", gateway_event_text)};
@@ -93,7 +93,7 @@ event_or_error read_posted(core& c, const api_request& r, const std::string& top
     if (const auto honest = without_sender(payload))
       return read_posted(c, r, topic, event, *honest);
   }
-  posted_event result{std::get<backend_event>(std::move(x))};
+  posted_event result{std::move(*x)};
   if (!c.access.asks_events(r.rights)) return result;
   auto read = payload_as_meta(payload);
   if (const auto* why = std::get_if<std::string>(&read))

@@ -19,7 +19,7 @@ bool shows_no_token(const credentials& who) {
 
 authenticator::authenticator(const gateway_options& options, guard call)
     : options_(options),
-      rules_(std::get<access_rules>(access_rules::parse(options.allow))),
+      rules_(access_rules::parse(options.allow).value()),
       guard_(std::move(call)) {}
 
 bool authenticator::admits_everybody() const noexcept {

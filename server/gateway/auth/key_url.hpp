@@ -8,9 +8,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <variant>
 
 namespace rollcall::gateway {
 
@@ -26,7 +26,7 @@ struct https_url {
 
 /// Returns the parts, or what is wrong and what to write. No part has a space or a control
 /// character.
-std::variant<https_url, std::string> parse_https_url(std::string_view text);
+std::expected<https_url, std::string> parse_https_url(std::string_view text);
 
 struct fetch_failure {
   std::string why;
@@ -44,6 +44,6 @@ struct https_response {
 };
 
 /// Returns the public keys in a provider's response.
-std::variant<signing_keys, fetch_failure> read_key_response(const https_response&);
+std::expected<signing_keys, fetch_failure> read_key_response(const https_response&);
 
 } // namespace rollcall::gateway

@@ -412,17 +412,18 @@ std::expected<access_rule, std::string> parse_rule(std::string_view text) {
   return rule;
 }
 
-std::variant<access_rules, std::string> access_rules::parse(const std::vector<std::string>& texts) {
+std::expected<access_rules, std::string>
+access_rules::parse(const std::vector<std::string>& texts) {
   access_rules result;
   std::size_t patterns = 0;
   for (const auto& text : texts) {
     auto parsed = parse_rule(text);
-    if (!parsed) return "--allow \"" + text + "\": " + parsed.error();
+    if (!parsed) return std::unexpected{"--allow \"" + text + "\": " + parsed.error()};
     const auto& rule = result.rules_.emplace_back(std::move(*parsed));
     patterns += rule.patterns.size();
     if (patterns > max_rule_patterns)
-      return "--allow names more than " + std::to_string(max_rule_patterns)
-             + " topics: combine them with a star or a claim";
+      return std::unexpected{"--allow names more than " + std::to_string(max_rule_patterns)
+                             + " topics: combine them with a star or a claim"};
     if (rule.for_guests) result.guest_ = grant{};
   }
   if (result.guest_) result.apply(*result.guest_);

@@ -18,7 +18,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 namespace rollcall::gateway {
@@ -66,7 +65,7 @@ struct rule_effect {
 class access_rules {
 public:
   /// Returns the rules, or what is wrong with the first bad one.
-  static std::variant<access_rules, std::string> parse(const std::vector<std::string>& texts);
+  static std::expected<access_rules, std::string> parse(const std::vector<std::string>& texts);
 
   /// Adds what the rules give to the grant of a verified token. Returns why the token must be
   /// rejected; empty if it need not. `effects`, if given, gets one entry for each rule.

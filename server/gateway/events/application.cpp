@@ -117,13 +117,14 @@ void application::abandon() {
 
 void application::broadcast(const std::string& topic, const std::string& event,
                             const meta& payload) {
-  const auto read = payload.valid() ? read_event(context_.options, topic, event, payload.to_json(),
-                                                 context_.env.peers().max_bytes())
-                                    : problem{payload.why(), "its payload cannot be sent"};
-  if (const auto* wrong = std::get_if<problem>(&read))
-    context_.warn("the event \"" + event + "\": " + wrong->message);
+  const auto read = payload.valid()
+                        ? read_event(context_.options, topic, event, payload.to_json(),
+                                     context_.env.peers().max_bytes())
+                        : std::unexpected{problem{payload.why(), "its payload cannot be sent"}};
+  if (!read)
+    context_.warn("the event \"" + event + "\": " + read.error().message);
   else // The gateway has admitted the request that causes it, so it does not wait.
-    events_.send_client_event(topic, std::get<backend_event>(read).tail, nullptr);
+    events_.send_client_event(topic, read->tail, nullptr);
 }
 
 } // namespace rollcall::gateway

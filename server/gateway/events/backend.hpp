@@ -7,9 +7,9 @@
 #include "gateway/peers/relay.hpp"
 #include "rollcall/options.hpp"
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <variant>
 
 namespace rollcall::gateway {
 
@@ -21,9 +21,9 @@ struct backend_event {
 /// Checks the parts of an event, and adds its sender if the options want that. `payload` and
 /// `sender`: JSON text. `most`: bytes that one message between gateways may have.
 /// Errors: bad_topic, bad_option (the name), bad_frame (the payload), too_large.
-std::variant<backend_event, problem> read_event(const gateway_options&, const std::string& topic,
-                                                const std::string& event, std::string_view payload,
-                                                std::size_t most,
-                                                std::string_view sender = backend_sender);
+std::expected<backend_event, problem> read_event(const gateway_options&, const std::string& topic,
+                                                 const std::string& event, std::string_view payload,
+                                                 std::size_t most,
+                                                 std::string_view sender = backend_sender);
 
 } // namespace rollcall::gateway

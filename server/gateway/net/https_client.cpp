@@ -209,7 +209,9 @@ private:
         [self = shared_from_this()](error_code failed, std::size_t) { self->read(failed); });
   }
 
-  void fail(std::string why, bool temporary) { finish(fetch_failure{std::move(why), temporary}); }
+  void fail(std::string why, bool temporary) {
+    finish(std::unexpected{fetch_failure{std::move(why), temporary}});
+  }
 
   /// Only the first result counts: it cancels the other operations, which then fail.
   void finish(https_client::result result) {
@@ -261,8 +263,8 @@ std::string trust_ca_file(boost::asio::ssl::context& tls, const std::string& pat
 
 } // namespace
 
-std::variant<https_client, std::string> https_client::make(https_url url,
-                                                           const std::string& ca_file) {
+std::expected<https_client, std::string> https_client::make(https_url url,
+                                                            const std::string& ca_file) {
   using ssl_context = boost::asio::ssl::context;
   https_client client;
   client.url_ = std::move(url);
@@ -276,7 +278,7 @@ std::variant<https_client, std::string> https_client::make(https_url url,
   if (ca_file.empty())
     SSL_CTX_set_default_verify_paths(native);
   else if (auto why = trust_ca_file(*client.tls_, ca_file); !why.empty())
-    return why;
+    return std::unexpected{std::move(why)};
   return client;
 }
 

@@ -8,10 +8,10 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include <expected>
 #include <functional>
 #include <memory>
 #include <string>
-#include <variant>
 
 namespace boost::asio::ssl {
 class context;
@@ -23,10 +23,10 @@ class host_lookup;
 
 class https_client {
 public:
-  using result = std::variant<https_response, fetch_failure>;
+  using result = std::expected<https_response, fetch_failure>;
 
   /// `ca_file`: the CAs to trust, in PEM; empty: the system's. Returns what is wrong with the file.
-  static std::variant<https_client, std::string> make(https_url, const std::string& ca_file);
+  static std::expected<https_client, std::string> make(https_url, const std::string& ca_file);
 
   /// Calls `done` once, within five seconds, unless the event loop stops before.
   void get(boost::asio::io_context&, std::function<void(result)> done) const;

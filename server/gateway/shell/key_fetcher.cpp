@@ -11,18 +11,19 @@ key_fetcher::key_fetcher(context& c, boost::asio::io_context& io, https_client c
       option_("--jwt-key-url \"" + c.options.jwt_key_url + "\""),
       timer_(c.real_timers) {}
 
-std::variant<std::unique_ptr<key_fetcher>, problem>
+std::expected<std::unique_ptr<key_fetcher>, problem>
 key_fetcher::start(context& c, boost::asio::io_context& io) {
   const auto& options = c.options;
-  auto client = https_client::make(std::get<https_url>(parse_https_url(options.jwt_key_url)),
-                                   options.jwt_ca_file);
-  if (const auto* why = std::get_if<std::string>(&client))
-    return problem{errc::bad_option, "--jwt-ca-file \"" + options.jwt_ca_file + "\": " + *why};
-  auto self = std::make_unique<key_fetcher>(c, io, std::get<https_client>(std::move(client)));
+  auto client =
+      https_client::make(parse_https_url(options.jwt_key_url).value(), options.jwt_ca_file);
+  if (!client)
+    return std::unexpected{problem{errc::bad_option, "--jwt-ca-file \"" + options.jwt_ca_file
+                                                         + "\": " + client.error()}};
+  auto self = std::make_unique<key_fetcher>(c, io, std::move(*client));
   self->schedule_.begin(c.real_now());
   const auto failure = self->take(self->client_.get_and_wait());
   if (failure && !failure->temporary)
-    return problem{errc::bad_option, self->option_ + ": " + failure->why};
+    return std::unexpected{problem{errc::bad_option, self->option_ + ": " + failure->why}};
   self->conclude(failure);
   return self;
 }
@@ -43,13 +44,12 @@ void key_fetcher::reload() {
 }
 
 std::optional<fetch_failure> key_fetcher::take(https_client::result result) {
-  if (auto* failure = std::get_if<fetch_failure>(&result)) return std::move(*failure);
-  auto read = read_key_response(std::get<https_response>(result));
-  if (auto* failure = std::get_if<fetch_failure>(&read)) {
-    if (failure->withdraws_keys) published_.replace({});
-    return std::move(*failure);
+  auto read = result.and_then(read_key_response);
+  if (!read) {
+    if (read.error().withdraws_keys) published_.replace({});
+    return std::move(read.error());
   }
-  auto& fresh = std::get<signing_keys>(read);
+  auto& fresh = *read;
   if (!fresh.key_doubt().empty() && fresh.key_doubt() != published_.keys().key_doubt())
     context_.warn(option_ + ": " + fresh.key_doubt());
   published_.replace(std::move(fresh));

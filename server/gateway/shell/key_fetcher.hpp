@@ -10,10 +10,10 @@
 #include "rollcall/options.hpp"
 
 #include <atomic>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
-#include <variant>
 
 namespace rollcall::gateway {
 
@@ -21,8 +21,8 @@ class key_fetcher {
 public:
   /// Fetches the keys once, and waits for that. If the provider is away, the fetcher starts without
   /// keys. Requires that the gateway's thread has not started. Errors: bad_option.
-  static std::variant<std::unique_ptr<key_fetcher>, problem> start(context&,
-                                                                   boost::asio::io_context&);
+  static std::expected<std::unique_ptr<key_fetcher>, problem> start(context&,
+                                                                    boost::asio::io_context&);
   key_fetcher(context&, boost::asio::io_context&, https_client);
 
   published_keys& published() noexcept { return published_; }

@@ -38,13 +38,11 @@ std::string check_access_values(const gateway_options& o) {
     return "--jwt-key-file must name a file: for a URL, use --jwt-key-url";
   if (!o.jwt_ca_file.empty() && o.jwt_key_url.empty())
     return "--jwt-ca-file is only used for --jwt-key-url: give both or none";
-  if (const auto url = parse_https_url(o.jwt_key_url); !o.jwt_key_url.empty())
-    if (const auto* why = std::get_if<std::string>(&url))
-      return "--jwt-key-url: " + *why; // the URL may have a password
+  if (const auto url = parse_https_url(o.jwt_key_url); !o.jwt_key_url.empty() && !url)
+    return "--jwt-key-url: " + url.error(); // the URL may have a password
   if (!o.allow.empty() && o.authorize)
     return "`allow` has no effect with `authorize`, which returns the permissions itself: remove one";
-  if (const auto rules = access_rules::parse(o.allow); const auto* why = std::get_if<std::string>(&rules))
-    return *why;
+  if (const auto rules = access_rules::parse(o.allow); !rules) return rules.error();
   for (const auto& name : o.backend_events)
     if (const auto why = check_backend_event(name); !why.empty())
       return "--backend-event \"" + name + "\": " + std::string{why};

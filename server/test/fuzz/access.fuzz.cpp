@@ -29,16 +29,15 @@ void read_comment(std::string_view line) {
 }
 
 void apply_rule(const std::string& text, std::string_view claims) {
-  const auto parsed = access_rules::parse({text});
+  const auto rules = access_rules::parse({text});
   auto read = read_claims(claims);
   auto* rights = std::get_if<grant>(&read);
   if (rights == nullptr) return;
   if (check_meta_claims({text}).empty())
     must(with_claims({}, {text}, *rights).view().size() <= 1, "a claim sets one field");
-  const auto* rules = std::get_if<access_rules>(&parsed);
   rights->topics.clear();
   std::vector<rule_effect> effects;
-  if (rules == nullptr || !rules->apply(*rights, &effects).empty()) return;
+  if (!rules || !rules->apply(*rights, &effects).empty()) return;
   gateway_options options;
   options.allow = {text};
   must(explain_grant(options, *rights, effects).contains(text), "each rule is explained");

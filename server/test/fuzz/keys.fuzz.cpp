@@ -71,20 +71,19 @@ void base64(std::string_view text) {
 
 void response(std::string_view body) {
   const auto read = read_key_response({200, {}, std::string{body}});
-  if (const auto* keys = std::get_if<signing_keys>(&read))
-    must(keys->has_public_keys() && !keys->accepts("HS256"), "a provider gives only public keys");
+  if (read)
+    must(read->has_public_keys() && !read->accepts("HS256"), "a provider gives only public keys");
   else
-    check_reason(std::get<fetch_failure>(read).why);
-  check_reason(std::get<fetch_failure>(read_key_response({302, std::string{body}, {}})).why);
+    check_reason(read.error().why);
+  check_reason(read_key_response({302, std::string{body}, {}}).error_or({}).why);
   const auto busy =
       read_key_response({429, {}, {}, std::string{body}, "Thu, 01 Jan 2026 00:00:00 GMT"});
-  must(std::get<fetch_failure>(busy).retry_after.count() >= 0, "a delay is not negative");
+  must(!busy && busy.error().retry_after.count() >= 0, "a delay is not negative");
 }
 
 void address(std::string_view text) {
-  const auto parsed = parse_https_url(text);
-  const auto* url = std::get_if<https_url>(&parsed);
-  if (url == nullptr) return;
+  const auto url = parse_https_url(text);
+  if (!url) return;
   must(!url->host.empty() && url->port != 0 && url->target.starts_with('/'), "a URL has its parts");
   must((url->authority + url->target).find_first_of(" \r\n") == std::string::npos,
        "a URL cannot add to the request");

@@ -21,7 +21,7 @@ struct access_case {
 
   grant rights() const {
     auto x = std::get<grant>(read_claims("{" + claims + R"("topics":{)" + topics + "}}"));
-    REQUIRE(std::get<access_rules>(access_rules::parse(rules)).apply(x).empty());
+    REQUIRE(access_rules::parse(rules).value().apply(x).empty());
     return x;
   }
   access_case with(std::string rule) const {

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 
 TEST_CASE("key URL: its parts", "[gateway]") {
   const auto parts = [](const char* text) {
-    const auto x = std::get<https_url>(parse_https_url(text));
+    const auto x = parse_https_url(text).value();
     return x.host + " " + std::to_string(x.port) + " " + x.authority + " " + x.target;
   };
   CHECK(parts("https://example.org") == "example.org 443 example.org /");
@@ -35,13 +35,15 @@ TEST_CASE("key URL: its parts", "[gateway]") {
       {"https://example.org:65536", "port"}};
   for (const auto& [text, cause] : bad) {
     INFO(text);
-    CHECK_THAT(std::get<std::string>(parse_https_url(text)), ContainsSubstring(cause));
+    CHECK_THAT(parse_https_url(text).error_or(""), ContainsSubstring(cause));
   }
 }
 
 TEST_CASE("key URL: a response without keys says why", "[gateway]") {
   const auto failure = [](const https_response& x) {
-    return std::get<fetch_failure>(read_key_response(x));
+    const auto read = read_key_response(x);
+    REQUIRE_FALSE(read);
+    return read.error();
   };
   for (const unsigned status : {408U, 429U, 500U, 503U}) CHECK(failure({status, {}, {}}).temporary);
   for (const unsigned status : {200U, 301U, 401U, 404U})
@@ -118,7 +120,7 @@ TEST_CASE("key schedule: Retry-After holds back retries and clients, but not the
     const auto read = read_key_response({429, {}, {}, header, "Thu, 01 Jan 2026 00:00:00 GMT"});
     key_schedule schedule;
     schedule.begin(now);
-    schedule.end(false, now, std::get<fetch_failure>(read).retry_after);
+    schedule.end(false, now, read.error_or({}).retry_after);
     schedule.on_unknown_key();
     CHECK((schedule.due() - now) / 1s == delay.count());
     schedule.on_reload();
@@ -128,7 +130,7 @@ TEST_CASE("key schedule: Retry-After holds back retries and clients, but not the
 
 TEST_CASE("key URL: only a key set withdraws keys", "[gateway]") {
   const auto withdraws = [](unsigned status, const char* body) {
-    return std::get<fetch_failure>(read_key_response({status, {}, body})).withdraws_keys;
+    return read_key_response({status, {}, body}).error_or({}).withdraws_keys;
   };
   CHECK(withdraws(200, R"({"keys":[]})"));
   CHECK_FALSE(withdraws(200, R"({"error":"busy"})"));

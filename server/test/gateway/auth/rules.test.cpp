@@ -11,8 +11,8 @@ namespace {
 
 access_rules rules_of(const std::vector<std::string>& texts) {
   auto parsed = access_rules::parse(texts);
-  if (const auto* why = std::get_if<std::string>(&parsed)) FAIL(*why);
-  return std::get<access_rules>(std::move(parsed));
+  if (!parsed) FAIL(parsed.error());
+  return std::move(*parsed);
 }
 
 grant granted(const std::vector<std::string>& rules, const std::string& claims) {
@@ -113,7 +113,7 @@ TEST_CASE("rules: a token gets a bounded number of topics", "[gateway]") {
     auto rights = std::get<grant>(read_claims(claims));
     CHECK_THAT(rules_of({rule}).apply(rights), ContainsSubstring("more than 1024 topics"));
   }
-  CHECK(access_rules::parse({max_rule_patterns + 1, "read on x"}).index() == 1);
+  CHECK_FALSE(access_rules::parse({max_rule_patterns + 1, "read on x"}));
 }
 
 TEST_CASE("rules: a bad one is rejected with its cause", "[gateway]") {
@@ -153,8 +153,8 @@ TEST_CASE("rules: a bad one is rejected with its cause", "[gateway]") {
   for (const auto& [text, cause] : all) {
     INFO(text);
     const auto parsed = access_rules::parse({"read on x", text});
-    REQUIRE(std::holds_alternative<std::string>(parsed));
-    CHECK_THAT(std::get<std::string>(parsed), ContainsSubstring(cause) && ContainsSubstring(text));
+    REQUIRE_FALSE(parsed);
+    CHECK_THAT(parsed.error(), ContainsSubstring(cause) && ContainsSubstring(text));
   }
 }
 

@@ -50,7 +50,7 @@ TEST_CASE_METHOD(slow_application, "handlers: a client that may only read is not
   const bool may_broadcast = GENERATE(false, true);
   grant rights;
   rights.topics = {{"room", may_broadcast ? right::read | right::broadcast : 0U | right::read}};
-  const auto rules = std::get<access_rules>(access_rules::parse({}));
+  const auto rules = access_rules::parse({}).value();
   browser eve{a, {.asks_events = true, .options = &a.logic->options, .rules = &rules}, rights};
   browser bob{a};
   for (auto* x : {&eve, &bob}) x->join("room");
