@@ -82,7 +82,8 @@ private:
     const auto size = std::filesystem::file_size(path, error);
     if (error) return {};
     if (size > max_compared_bytes) return {size, 0, std::filesystem::last_write_time(path, error)};
-    return {size, std::hash<std::string>{}(read_user_file(path, max_compared_bytes).bytes), {}};
+    const auto bytes = read_user_file(path, max_compared_bytes).value_or("");
+    return {size, std::hash<std::string>{}(bytes), {}};
   }
 
   std::vector<version> read_versions() const {

@@ -357,13 +357,13 @@ problem validate(const cluster_options& x) {
 problem read_passphrase(const std::string& file, tls_options& to) {
   if (file.empty()) return {};
   const auto read = read_user_file(file, 64 * 1024);
-  const auto text = without_mark(read.bytes);
+  const auto text = read ? without_mark(*read) : "";
   to.passphrase = text.substr(0, text.find_first_of("\r\n"));
   if (!to.passphrase.empty()) return {};
   std::string message = "cannot read a passphrase from ";
   append_json_string(message, file);
   message += ": ";
-  message += read.why.empty() ? "its first line has to be the passphrase of the key" : read.why;
+  message += read.error_or("its first line has to be the passphrase of the key");
   return {errc::bad_tls, std::move(message)};
 }
 

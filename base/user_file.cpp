@@ -12,9 +12,9 @@
 
 namespace rollcall {
 
-user_file read_user_file(const std::string& path, std::size_t most) {
+std::expected<std::string, std::string> read_user_file(const std::string& path, std::size_t most) {
   const descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-  if (!file) return {{}, std::generic_category().message(errno)};
+  if (!file) return std::unexpected{std::generic_category().message(errno)};
   std::string bytes;
   std::string chunk(std::min<std::size_t>(most + 1, 64 * 1024), '\0');
   while (bytes.size() <= most) {
@@ -23,11 +23,12 @@ user_file read_user_file(const std::string& path, std::size_t most) {
     if (n > 0)
       bytes.append(chunk, 0, static_cast<std::size_t>(n));
     else if (errno != EINTR)
-      return {{}, std::generic_category().message(errno)};
+      return std::unexpected{std::generic_category().message(errno)};
   }
   if (bytes.size() > most)
-    return {{}, "it has more than " + std::to_string(most) + " bytes: is it the right file?"};
-  return {std::move(bytes), {}};
+    return std::unexpected{"it has more than " + std::to_string(most)
+                           + " bytes: is it the right file?"};
+  return bytes;
 }
 
 std::string_view without_mark(std::string_view x) noexcept {
@@ -103,7 +104,7 @@ std::string pem_error(std::size_t line, std::string_view what) {
 
 } // namespace
 
-pem_text checked_pem(std::string_view file) {
+std::expected<std::string, std::string> checked_pem(std::string_view file) {
   using namespace std::string_view_literals;
   // Some programs write a C string's terminator.
   constexpr auto padding = " \t\r\0"sv;
@@ -125,16 +126,17 @@ pem_text checked_pem(std::string_view file) {
     const char* wrong = wrong_characters(line);
     if (wrong == nullptr && is_marker) wrong = wrong_marker(line, in_block);
     if (wrong == nullptr && !in_block) wrong = wrong_prose(line);
-    if (wrong != nullptr) return {{}, pem_error(number, wrong)};
+    if (wrong != nullptr) return std::unexpected{pem_error(number, wrong)};
     if (is_marker && in_block && !has_content)
-      return {{}, pem_error(block_at, "begins an empty block: fill it, or remove it")};
+      return std::unexpected{pem_error(block_at, "begins an empty block: fill it, or remove it")};
     if (is_marker) block_at = in_block ? 0 : number;
     has_content = !is_marker && (has_content || !line.empty());
     text.append(is_comment ? ""sv : line) += '\n';
   }
   if (block_at != 0)
-    return {{}, pem_error(block_at, "begins a block that has no END line: copy the whole block")};
-  return {std::move(text), {}};
+    return std::unexpected{
+        pem_error(block_at, "begins a block that has no END line: copy the whole block")};
+  return text;
 }
 
 std::string damaged_pem_block(std::string_view text, std::size_t unread) {

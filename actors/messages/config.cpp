@@ -163,8 +163,8 @@ caf::error config::parse(string_list args, const char* file) {
   std::error_code none;
   if (why ? !is_in_file() : !std::filesystem::is_regular_file(path, none)) return why;
   const auto found = read_user_file(path, std::size_t{16} << 20);
-  if (why && !found.why.empty()) return make_error(errc::bad_option, path + ": " + found.why);
-  std::string text{without_mark(found.bytes)};
+  if (why && !found) return make_error(errc::bad_option, path + ": " + found.error());
+  std::string text{found ? without_mark(*found) : ""};
   // To CAF it is one line: a comment, and no error, if it begins with one.
   if (text.find('\n') == text.npos && text.find('\r') != text.npos)
     return make_error(errc::bad_option,
@@ -172,7 +172,7 @@ caf::error config::parse(string_list args, const char* file) {
                              "line endings");
   if (!why) return why;
   for (auto i = text.find("\r\n"); i != text.npos; i = text.find("\r\n", i)) text.erase(i, 1);
-  if (text.size() != found.bytes.size()) {
+  if (text.size() != found->size()) {
     std::istringstream in{text};
     why = parse_with(in);
   }

@@ -71,10 +71,10 @@ pem_file::pem_file(const char* what, std::string path) : what_(what), path_(std:
     refuse_tls(std::string{"no "} + what_
                + " file is set: TLS needs a certificate, a key and a CA, so set all three or none");
   auto file = read_user_file(path_, most_pem_bytes);
-  if (!file.why.empty()) refuse_tls("cannot read " + named(what_, path_) + ": " + file.why);
-  auto pem = checked_pem(file.bytes);
-  if (!pem.why.empty()) refuse_tls(named(what_, path_) + " " + pem.why);
-  text_ = std::move(pem.text);
+  if (!file) refuse_tls("cannot read " + named(what_, path_) + ": " + file.error());
+  auto pem = checked_pem(*file);
+  if (!pem) refuse_tls(named(what_, path_) + " " + pem.error());
+  text_ = std::move(*pem);
 }
 
 bio_ptr pem_file::open() const {

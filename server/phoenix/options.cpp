@@ -85,8 +85,8 @@ std::string cookie_in(std::string_view file, std::string& why) {
 
 std::string read_cookie(const std::string& file, std::string& why) {
   const auto read = read_user_file(file, 64 * 1024);
-  auto wrong = read.why;
-  auto cookie = wrong.empty() ? cookie_in(read.bytes, wrong) : std::string{};
+  auto wrong = read.error_or("");
+  auto cookie = wrong.empty() ? cookie_in(*read, wrong) : std::string{};
   if (!wrong.empty()) why = "--erlang-cookie-file \"" + file + "\": " + wrong;
   return cookie;
 }

@@ -17,35 +17,36 @@ TEST_CASE("user_file: a file is read whole, or refused with the reason") {
     return read_user_file(path, most);
   };
   const std::string large(200'000, 'x');
-  CHECK(read(large, 200'000).bytes == large);
-  CHECK(read(large, 199'999).why == "it has more than 199999 bytes: is it the right file?");
-  CHECK(read("", 10).why == "");
+  CHECK(read(large, 200'000).value() == large);
+  CHECK(read(large, 199'999).error_or("")
+        == "it has more than 199999 bytes: is it the right file?");
+  CHECK(read("", 10).error_or("") == "");
   std::filesystem::remove(path);
-  CHECK(read_user_file(path, 10).why == "No such file or directory");
-  CHECK(read_user_file("/", 10).why == "Is a directory");
+  CHECK(read_user_file(path, 10).error_or("") == "No such file or directory");
+  CHECK(read_user_file("/", 10).error_or("") == "Is a directory");
 }
 
 TEST_CASE("user_file: PEM may be indented, and may have comments and what tools print") {
   const std::string block = "-----BEGIN A-----\nAAAA\n-----END A-----\n";
-  CHECK(checked_pem("\xef\xbb\xbf  -----BEGIN A-----\r\n\tAAAA \r\n  -----END A-----").text
+  CHECK(checked_pem("\xef\xbb\xbf  -----BEGIN A-----\r\n\tAAAA \r\n  -----END A-----").value()
         == block);
-  CHECK(checked_pem("# -----BEGIN A-----\n#" + std::string(64, 'A') + "\n" + block).text
+  CHECK(checked_pem("# -----BEGIN A-----\n#" + std::string(64, 'A') + "\n" + block).value()
         == "\n\n" + block);
-  for (const auto* end : {"\x1a", "\x1a\r\n"}) CHECK(checked_pem(block + end).text == block);
-  CHECK(checked_pem(block.substr(0, block.size() - 1) + "\x1a").text == block);
+  for (const auto* end : {"\x1a", "\x1a\r\n"}) CHECK(checked_pem(block + end).value() == block);
+  CHECK(checked_pem(block.substr(0, block.size() - 1) + "\x1a").value() == block);
   const std::string prose =
       GENERATE("Validity", "4096", "Bag Attributes", "subject=CN = a",
                "========================================",
                "pin-sha256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
                "URI:http://example.org/pki/Certificates/Production/ExampleRootAuthority2027.crl");
-  CHECK(checked_pem(prose + "\n" + block + prose).text == prose + "\n" + block + prose + "\n");
+  CHECK(checked_pem(prose + "\n" + block + prose).value() == prose + "\n" + block + prose + "\n");
 }
 
 TEST_CASE("user_file: PEM is rejected if OpenSSL would skip data in it") {
   const std::string begin = "-----BEGIN A-----\n", end = "-----END A-----\n";
   const std::string data = "MIHBMGkCAQEwCgYIKoZIzj0EAwIwDjEMMAoGA1UEAwwDdHdvFw0yNzAxMDEwMTAw\n";
   const auto first = begin + data + end;
-  REQUIRE(checked_pem(first + first).why == "");
+  REQUIRE(checked_pem(first + first).error_or("") == "");
   const std::pair<std::string, const char*> forms[] = {
       {data, "line 4 has base64 outside a block"},
       {"# a comment\n\n  " + data, "line 6 has base64 outside a block"},
@@ -71,7 +72,6 @@ TEST_CASE("user_file: PEM is rejected if OpenSSL would skip data in it") {
   for (const auto& [second, error] : forms) {
     INFO(second);
     const auto pem = checked_pem(first + second);
-    CHECK(pem.text == "");
-    CHECK(pem.why.starts_with(std::string{"is not valid PEM: "} + error));
+    CHECK(pem.error_or("").starts_with(std::string{"is not valid PEM: "} + error));
   }
 }

@@ -329,10 +329,10 @@ std::string option_reader::read_variable(std::string_view name, const std::strin
 std::string option_reader::read_file(const std::string& path) {
   constexpr std::size_t most_bytes = 1024 * 1024;
   const auto file = read_user_file(path, most_bytes);
-  if (!file.why.empty()) return wrong("config", file.why);
+  if (!file) return wrong("config", file.error());
   const auto before = settled();
   std::map<const option*, std::size_t> lines;
-  const auto read = read_settings(file.bytes);
+  const auto read = read_settings(*file);
   for (const auto& x : read.all) {
     const auto place = fmt::format("{}, line {}: {}", path, x.line, x.name);
     const auto wrong = [&](std::string_view why) { return fmt::format("{}: {}", place, why); };

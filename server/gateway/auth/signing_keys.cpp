@@ -260,13 +260,11 @@ std::string signing_keys::add_key(std::string only, std::shared_ptr<EVP_PKEY> ke
 
 std::string signing_keys::add_pem(std::string_view given) {
   const auto pem = checked_pem(given);
-  if (!pem.why.empty()) return "it " + pem.why;
+  if (!pem) return "it " + pem.error();
   const std::unique_ptr<BIO, decltype(&BIO_free_all)> in{
-      BIO_new_mem_buf(pem.text.data(), static_cast<int>(pem.text.size())), BIO_free_all};
+      BIO_new_mem_buf(pem->data(), static_cast<int>(pem->size())), BIO_free_all};
   if (!in) throw std::bad_alloc{};
-  const auto damaged = [&] {
-    return "it " + damaged_pem_block(pem.text, BIO_ctrl_pending(in.get()));
-  };
+  const auto damaged = [&] { return "it " + damaged_pem_block(*pem, BIO_ctrl_pending(in.get())); };
   x509_ptr before{nullptr, X509_free}; // the certificate before this one
   pem_block block;
   while (read_block(in.get(), block)) {

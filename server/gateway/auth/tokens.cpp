@@ -87,7 +87,7 @@ template <class Add>
 problem use_file(const char* option, const std::string& path, Add add) {
   if (path.empty()) return {};
   const auto file = read_user_file(path, max_file_bytes);
-  const auto why = file.why.empty() ? add(file.bytes) : "cannot read it: " + file.why;
+  const auto why = file ? add(*file) : "cannot read it: " + file.error();
   if (why.empty()) return {};
   return {errc::bad_option, std::string{option} + " \"" + path + "\": " + why};
 }

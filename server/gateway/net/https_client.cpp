@@ -240,12 +240,12 @@ private:
 /// Returns what is wrong with the file.
 std::string trust_ca_file(boost::asio::ssl::context& tls, const std::string& path) {
   const auto file = read_user_file(path, max_ca_file_bytes);
-  if (!file.why.empty()) return "cannot read it: " + file.why;
-  const auto pem = checked_pem(file.bytes);
-  if (!pem.why.empty()) return "it " + pem.why;
+  if (!file) return "cannot read it: " + file.error();
+  const auto pem = checked_pem(*file);
+  if (!pem) return "it " + pem.error();
   // Asio's own function stops at a damaged block without an error, and so loses the CAs after it.
   const std::unique_ptr<BIO, decltype(&BIO_free_all)> in{
-      BIO_new_mem_buf(pem.text.data(), static_cast<int>(pem.text.size())), BIO_free_all};
+      BIO_new_mem_buf(pem->data(), static_cast<int>(pem->size())), BIO_free_all};
   if (!in) throw std::bad_alloc{};
   const auto no_passphrase = [](char*, int, int, void*) { return -1; }; // else OpenSSL prompts
   bool has_any = false;
@@ -256,7 +256,7 @@ std::string trust_ca_file(boost::asio::ssl::context& tls, const std::string& pat
   const auto error = ERR_peek_last_error(); // The end of the file is an error, too.
   ERR_clear_error();
   if (ERR_GET_LIB(error) != ERR_LIB_PEM || ERR_GET_REASON(error) != PEM_R_NO_START_LINE)
-    return "it " + damaged_pem_block(pem.text, BIO_ctrl_pending(in.get()));
+    return "it " + damaged_pem_block(*pem, BIO_ctrl_pending(in.get()));
   if (has_any) return {};
   return "it holds no certificate: give the CA's certificate in PEM form";
 }
