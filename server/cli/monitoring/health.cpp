@@ -123,13 +123,12 @@ std::string health::unready() const {
 
 std::string health::serve(http_server_factory make_server) {
   if (make_server == nullptr) return "this program has no HTTP server: use rollcall";
-  std::string why;
-  server_ =
+  auto server =
       make_server(setup_.listen,
                   http_server::answers{[this](const http_question& x) { return answer_now(x); },
-                                       [this](const http_question& x) { return answer_later(x); }},
-                  why);
-  return why;
+                                       [this](const http_question& x) { return answer_later(x); }});
+  if (server) server_ = std::move(*server);
+  return server.error_or("");
 }
 
 const std::string& health::address() const noexcept { return server_->address(); }

@@ -285,12 +285,11 @@ http_result exchange_with(const std::vector<any_protocol::endpoint>& endpoints,
 
 } // namespace
 
-std::unique_ptr<http_server> serve_http(const std::string& address, http_server::answers to,
-                                        std::string& why) {
+std::expected<std::unique_ptr<http_server>, std::string> serve_http(const std::string& address,
+                                                                    http_server::answers to) {
   auto server = std::make_unique<beast_server>();
   server->to = std::move(to);
-  why = server->listen(address);
-  if (!why.empty()) return nullptr;
+  if (auto why = server->listen(address); !why.empty()) return std::unexpected{std::move(why)};
   server->accept(server->port);
   server->accept(server->local);
   server->thread = std::thread([all = server.get()] { all->io.run(); });

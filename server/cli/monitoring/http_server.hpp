@@ -10,6 +10,7 @@
 // Thread-safety: any thread.
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -55,9 +56,9 @@ public:
   virtual const std::string& address() const noexcept = 0; ///< HOST:PORT, the real port
 };
 
-/// Listens at HOST:PORT. If that fails, `why` says what to do, and nothing runs.
-std::unique_ptr<http_server> serve_http(const std::string& address, http_server::answers,
-                                        std::string& why);
+/// Listens at HOST:PORT. If that fails, the error says what to do, and nothing runs.
+std::expected<std::unique_ptr<http_server>, std::string> serve_http(const std::string& address,
+                                                                    http_server::answers);
 /// `serve_http`, or null in `rollcall_demo`, which is built without Boost.Beast.
 using http_server_factory = decltype(&serve_http);
 

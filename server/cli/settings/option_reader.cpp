@@ -162,17 +162,17 @@ bool option_reader::splits(const option& x, std::string_view text) {
          && (!x.whole_lines || text.find_first_of("\"'[") == text.find_first_not_of(" \t"));
 }
 
-setting_values option_reader::values_in_line(const option& x, const std::string& place,
-                                             std::string_view text) {
+std::expected<setting_values, std::string>
+option_reader::values_in_line(const option& x, const std::string& place, std::string_view text) {
   auto values = values_of(text, splits(x, text), x.whole_lines);
+  if (!values) return values;
   if (is_list(x) && (x.splits_quoted || x.form == option_form::address))
-    values.all = split_at_commas(values.all);
-  if (x.comment_mistake == nullptr || values.comment.empty()) return values;
-  const auto fact = fmt::format("\"{}\" is read as a comment", values.comment);
-  if (const auto why = x.comment_mistake(values.before_comment, values.comment); !why.empty())
-    values.why = fmt::format("{}: {}", fact, why);
-  else if (const auto doubt = x.comment_doubt(values.before_comment, values.comment);
-           !doubt.empty())
+    values->all = split_at_commas(values->all);
+  if (x.comment_mistake == nullptr || values->comment.empty()) return values;
+  const auto fact = fmt::format("\"{}\" is read as a comment", values->comment);
+  if (const auto why = x.comment_mistake(values->before_comment, values->comment); !why.empty())
+    return std::unexpected{fmt::format("{}: {}", fact, why)};
+  if (const auto doubt = x.comment_doubt(values->before_comment, values->comment); !doubt.empty())
     warnings_.push_back(
         fmt::format("{}: {}: {}; if it is meant as a comment, move it to a line of its own", place,
                     fact, doubt));
@@ -318,9 +318,9 @@ std::string option_reader::read_variable(std::string_view name, const std::strin
     const auto line = rest.substr(0, is_list(*to) ? rest.find('\n') : rest.npos);
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));
     const auto values = values_in_line(*to, place, without_line_end(line));
-    if (!values.why.empty()) return fmt::format("{}: {}", place, values.why);
-    if (is_list(*to) && !values.comment.empty() && values.before_comment.empty()) continue;
-    for (const auto& one : values.all)
+    if (!values) return fmt::format("{}: {}", place, values.error());
+    if (is_list(*to) && !values->comment.empty() && values->before_comment.empty()) continue;
+    for (const auto& one : values->all)
       if (auto why = set(*to, place, one); !why.empty()) return why;
   } while (!rest.empty());
   return {};
@@ -346,10 +346,11 @@ std::string option_reader::read_file(const std::string& path) {
     if (!fresh && !is_list(*to))
       return wrong(fmt::format("already set in line {}: remove one", first->second));
     auto values = values_in_line(*to, place, x.text);
-    if (!values.why.empty()) return wrong(values.why);
+    if (!values) return wrong(values.error());
     if (before.contains(to)) continue;
-    if (values.all.empty()) values.all.emplace_back(); // an empty list is refused as an empty text
-    for (const auto& value : values.all)
+    if (values->all.empty())
+      values->all.emplace_back(); // an empty list is refused as an empty text
+    for (const auto& value : values->all)
       if (auto why = set(*to, place, value); !why.empty()) return why;
   }
   return read.why.empty() ? read.why : fmt::format("{}, line {}: {}", path, read.line, read.why);

@@ -18,6 +18,7 @@
 #include "cli/settings/settings_file.hpp"
 
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <set>
 #include <span>
@@ -113,7 +114,8 @@ private:
   static bool is_list(const option&);
   /// Returns true if the text of a line or variable may hold several values.
   static bool splits(const option&, std::string_view text);
-  setting_values values_in_line(const option&, const std::string& place, std::string_view text);
+  std::expected<setting_values, std::string> values_in_line(const option&, const std::string& place,
+                                                            std::string_view text);
   /// Return the two columns of `help`: "--pool-size N", and the text with default and range.
   static std::string usage_of(const option&);
   static std::string description_of(const option&);

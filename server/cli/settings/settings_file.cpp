@@ -84,12 +84,9 @@ settings_text read_settings(std::string_view text) {
   return result;
 }
 
-setting_values values_of(std::string_view text, bool list, bool inner_quotes) {
+std::expected<setting_values, std::string> values_of(std::string_view text, bool list,
+                                                     bool inner_quotes) {
   setting_values result;
-  const auto wrong = [&](const char* why) {
-    result.why = why;
-    return result;
-  };
   const auto ends_list = [&](std::size_t i) {
     return text[i] == ']' && (i + 1 == text.size() || is_blank(text[i + 1]));
   };
@@ -104,7 +101,7 @@ setting_values values_of(std::string_view text, bool list, bool inner_quotes) {
       ++at;
       continue;
     }
-    if (!more) return wrong("remove what follows the closing quote or bracket");
+    if (!more) return std::unexpected{"remove what follows the closing quote or bracket"};
     if (list && text[at] == ',') {
       ++at;
       continue;
@@ -112,28 +109,28 @@ setting_values values_of(std::string_view text, bool list, bool inner_quotes) {
     const char quote = text[at];
     if (quote == '"' || quote == '\'') {
       const auto end = text.find(quote, at + 1);
-      if (end == text.npos) return wrong("the closing quote is missing");
+      if (end == text.npos) return std::unexpected{"the closing quote is missing"};
       result.all.emplace_back(text.substr(at + 1, end - at - 1));
       at = end + 1;
       more = list;
       continue;
     }
     if (has_printed_quote(text.substr(at)))
-      return wrong("typographic quotes are not supported: use plain quotes, or none");
+      return std::unexpected{"typographic quotes are not supported: use plain quotes, or none"};
     const auto start = at;
     for (; at < text.size() && !is_comment(text, at); ++at) {
       if (inner_quotes && text[at] == '"') {
         at = text.find('"', at + 1);
-        if (at == text.npos) return wrong("the closing quote is missing");
+        if (at == text.npos) return std::unexpected{"the closing quote is missing"};
       }
       if (list && (is_blank(text[at]) || text[at] == ',' || (bracket && ends_list(at)))) break;
       if (text.substr(at).starts_with("//") && at > start && is_blank(text[at - 1]))
-        return wrong("start a comment with #, or put the value in quotes");
+        return std::unexpected{"start a comment with #, or put the value in quotes"};
     }
     result.all.emplace_back(trimmed(text.substr(start, at - start)));
     more = list;
   }
-  if (bracket) return wrong("a list must be written in one line");
+  if (bracket) return std::unexpected{"a list must be written in one line"};
   result.comment = trimmed(text.substr(at));
   if (!result.comment.empty()) result.before_comment = trimmed(text.substr(0, at));
   if (result.all.empty() && !list) result.all.emplace_back();

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,12 +32,12 @@ struct settings_text {
 settings_text read_settings(std::string_view);
 
 struct setting_values {
-  std::vector<std::string> all; ///< exactly one, unless it is a list
-  std::string why;
+  std::vector<std::string> all;        ///< exactly one, unless it is a list
   std::string before_comment, comment; ///< both empty if there is no comment
 };
 /// Removes quotes and a comment. `list`: values are separated by commas or blanks.
 /// `inner_quotes`: no comment begins between double quotes within a value.
-setting_values values_of(std::string_view text, bool list, bool inner_quotes = false);
+std::expected<setting_values, std::string> values_of(std::string_view text, bool list,
+                                                     bool inner_quotes = false);
 
 } // namespace rollcall::tool

@@ -44,7 +44,7 @@ void arguments_of(std::string_view text) {
     (one.starts_with("ROLLCALL_") ? variables : args).push_back(std::move(one));
   }
   const auto rule = values_of(in_file, false, true); // as the gateway reads a line with a rule
-  must(!rule.why.empty() || (rule.all.size() == 1 && in_file.find(rule.comment) != in_file.npos),
+  must(!rule || (rule->all.size() == 1 && in_file.find(rule->comment) != in_file.npos),
        "a line is one value, and perhaps a comment");
   const auto parsed = parse_node_options(args, {}, variables);
   if (auto* ended = std::get_if<early_end>(&parsed)) {
