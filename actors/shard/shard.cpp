@@ -49,8 +49,8 @@ template <class Message>
 expected<track_reply> shard::track_actor(const Message& call,
                                          std::optional<std::uint64_t> since_us) {
   if (auto refusal = overload()) return reject_track(std::move(refusal));
-  if (const auto e = locate(call.who, call.topic, call.key).rejected; e != errc::none)
-    return reject_track(make_error(e));
+  if (const auto which = locate(call.who, call.topic, call.key); !which)
+    return reject_track(make_error(which.error()));
   if (const auto e = check_meta(options().limits, call.meta, call.topic); e != errc::none)
     return reject_track(make_error(e, call.meta.why_text()));
   // An actor that has exited joins and leaves, and replaces nobody.

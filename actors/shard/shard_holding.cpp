@@ -19,7 +19,7 @@ void shard::note_readiness() {
 }
 
 std::string shard::topic_of(const lease& which) const {
-  return std::string{locate(which).what.topic};
+  return std::string{locate(which).value_or(crdt::identity{}).topic};
 }
 
 bool shard::can_have_presences(std::string_view topic, std::string_view key) {
