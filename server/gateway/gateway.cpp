@@ -118,8 +118,9 @@ struct server::impl {
         return make_error(wrong->code, wrong->message);
       x.verifier = std::get<std::unique_ptr<tokens>>(std::move(loaded));
     }
-    if (!o.http_cert.empty()) x.tls = load_https(o.http_cert, o.http_key, o.http_passphrase);
-    if (x.tls.wrong) return make_error(x.tls.wrong.code, x.tls.wrong.message);
+    auto tls = o.http_cert.empty() ? https{} : load_https(o.http_cert, o.http_key, o.http_passphrase);
+    if (!tls) return make_error(errc::bad_tls, tls.error());
+    x.tls = std::move(*tls);
     return x;
   }
 
@@ -136,7 +137,7 @@ struct server::impl {
 
   /// Returns why a certificate must not replace the one in use; empty if it may.
   static std::string unusable(const https& x) {
-    if (x.wrong || !x.lifetime) return x.wrong.message;
+    if (!x.lifetime) return {};
     const auto why = x.lifetime->invalid(tls_lifetime::now());
     return why.empty() ? why : x.lifetime->what + " " + why + ": make a new one";
   }
@@ -177,12 +178,12 @@ struct server::impl {
     if (!https_files.poll()) return;
     const auto& o = shared.options;
     auto x = load_https(o.http_cert, o.http_key, o.http_passphrase);
-    if (const auto why = unusable(x); !why.empty()) {
+    if (const auto why = x ? unusable(*x) : x.error(); !why.empty()) {
       if (https_files.reject()) warn_later(why + ". The previous certificate stays in use");
       return;
     }
     https_files.accept();
-    asio::post(shared.io, [this, x = std::move(x)]() mutable { use(std::move(x)); });
+    asio::post(shared.io, [this, x = std::move(*x)]() mutable { use(std::move(x)); });
   }
 
   void warn_later(std::string text) {

@@ -8,23 +8,23 @@ namespace rollcall::gateway {
 
 namespace ssl = boost::asio::ssl;
 
-https load_https(const std::string& certificate, const std::string& key,
-                 const std::string& passphrase) {
-  https x;
+std::expected<https, std::string> load_https(const std::string& certificate, const std::string& key,
+                                             const std::string& passphrase) {
+  std::expected<https, std::string> x;
   try {
-    x.context = std::make_shared<ssl::context>(ssl::context::tls_server);
-    x.context->set_options(ssl::context::default_workarounds | ssl::context::no_tlsv1
-                           | ssl::context::no_tlsv1_1);
-    SSL_CTX_set_options(x.context->native_handle(), SSL_OP_NO_RENEGOTIATION); // see tls_writer
+    x->context = std::make_shared<ssl::context>(ssl::context::tls_server);
+    x->context->set_options(ssl::context::default_workarounds | ssl::context::no_tlsv1
+                            | ssl::context::no_tlsv1_1);
+    SSL_CTX_set_options(x->context->native_handle(), SSL_OP_NO_RENEGOTIATION); // see tls_writer
     if (auto used =
-            hosting::use_certificate(x.context->native_handle(), certificate, key, passphrase)) {
+            hosting::use_certificate(x->context->native_handle(), certificate, key, passphrase)) {
       used->what = "--http-cert \"" + certificate + "\"";
-      x.lifetime = std::move(*used);
+      x->lifetime = std::move(*used);
     } else {
-      x = {nullptr, {}, {errc::bad_tls, "--http-cert, --http-key: " + used.error()}};
+      x = std::unexpected{"--http-cert, --http-key: " + used.error()};
     }
   } catch (const boost::system::system_error& why) {
-    x.wrong = {errc::bad_tls, std::string{"no TLS for --http: "} + why.what()};
+    x = std::unexpected{std::string{"no TLS for --http: "} + why.what()};
   }
   ERR_clear_error();
   return x;

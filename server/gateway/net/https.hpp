@@ -4,10 +4,10 @@
 #pragma once
 
 #include "base/tls_lifetime.hpp"
-#include "rollcall/options.hpp"
 
 #include <boost/asio/ssl/context.hpp>
 
+#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,12 +17,11 @@ namespace rollcall::gateway {
 struct https {
   std::shared_ptr<boost::asio::ssl::context> context; ///< null: plain HTTP
   std::optional<tls_lifetime> lifetime;               ///< of the certificate
-  problem wrong;                                      ///< bad_tls
 };
 
 /// Reads the files. An expired certificate can be used: a browser may accept it, and a gateway that
 /// does not start serves nobody.
-https load_https(const std::string& certificate, const std::string& key,
-                 const std::string& passphrase);
+std::expected<https, std::string> load_https(const std::string& certificate, const std::string& key,
+                                             const std::string& passphrase);
 
 } // namespace rollcall::gateway
