@@ -141,7 +141,7 @@ struct beast_server final : http_server {
     tcp::endpoint real;
     auto size = static_cast<socklen_t>(real.capacity());
     ::getsockname(port.acceptor.native_handle(), real.data(), &size);
-    bound = rollcall::to_string({real.address().to_string(), real.port()});
+    bound = to_string(rollcall::address{real.address().to_string(), real.port()});
     std::random_device random;
     name = socket_prefix(::geteuid()) + fmt::format("{:08x}{:08x}", random(), random());
     error = local.listen(abstract_endpoint(name));
