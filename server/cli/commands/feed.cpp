@@ -6,6 +6,7 @@
 #include "json/writer.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -92,8 +93,7 @@ void feed::state(std::uint32_t shard, const std::vector<presence>& presences) {
   if (closed_ || shard >= parts_.size()) return;
   auto& x = parts_[shard];
   const auto missed = [&] {
-    auto topics = told_.topics();
-    std::erase_if(topics, [&](const auto& topic) { return tracker_.shard_of(topic) != shard; });
+    const auto topics = x.sizes | std::views::keys | std::ranges::to<std::vector>();
     return hosting::diff_between(presences_in(told_, topics), presences);
   };
   auto changes = missed();
