@@ -1,4 +1,4 @@
-// What topics, keys, metas and actors of presences may be, and which topics a pattern names.
+// What topics, keys, metas and actors of presences may be.
 #pragma once
 
 #include "base/encoding.hpp"
@@ -34,13 +34,6 @@ inline constexpr std::string_view bridges_topic = "rollcall:phoenix";
   if (most.max_meta_depth == format_limits.max_meta_depth || topic == bridges_topic)
     return errc::none;
   return crdt::check_map(x.bytes(), most.max_meta_depth) ? errc::none : errc::bad_meta;
-}
-
-/// Patterns of topics: "room:1" is one topic, "room:*" all that begin with "room:".
-inline bool matches_topic(std::string_view pattern, std::string_view topic) noexcept {
-  if (pattern.empty() || pattern.back() != '*') return pattern == topic;
-  pattern.remove_suffix(1);
-  return topic.starts_with(pattern);
 }
 
 /// The browsers of a gateway have numbers from here on, and leases above them. CAF counts actors

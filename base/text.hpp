@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -83,10 +84,12 @@ private:
 
 // -- durations: "1500ms", "10s", "20min", "1h" -------------------------------------------
 
-/// Accepts a whole number followed by ms, s, min or h, and "0" without a unit. Returns
-/// nothing for other texts, and for more than a year (so that sums of a few durations do not
-/// overflow).
-std::optional<std::chrono::milliseconds> parse_duration(std::string_view text) noexcept;
+struct duration_unit {
+  std::string_view name;
+  std::int64_t ms;
+};
+inline constexpr duration_unit duration_units[] = {
+    {"h", 3'600'000}, {"min", 60'000}, {"s", 1000}, {"ms", 1}};
 
 /// Returns the shortest exact form: 1500 -> "1500ms", 20000 -> "20s".
 std::string format_duration(std::chrono::milliseconds);

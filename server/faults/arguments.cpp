@@ -1,7 +1,7 @@
 #include "faults/arguments.hpp"
 
-#include "base/text.hpp"
 #include "cli/process/child_process.hpp"
+#include "common/duration.hpp"
 #include "faults/incidents.hpp"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 #include "faults/recording.hpp"
 
+#include "base/address.hpp"
 #include "base/random_stream.hpp"
 #include "cli/monitoring/http_server.hpp"
-#include "cluster/mesh/address.hpp"
 #include "faults/incidents.hpp"
 #include "faults/member.hpp"
 #include "rollcall/cluster_limits.hpp"
@@ -271,7 +271,7 @@ private:
     const auto ready = x.process.await_event("ready", args_.patience);
     x.health = ready.at("health").as_string().c_str();
     route(x.port, x.process.pid(),
-          rollcall::cluster::parse_address(ready.at("listen").as_string().c_str()).value.port);
+          rollcall::parse_address(ready.at("listen").as_string().c_str()).value().port);
     x.running = true;
     x.was_ready = false;
     for (int i = 0; i < usual_presences; ++i) track(n);

@@ -1,6 +1,7 @@
 #include "phoenix/mirror.hpp"
 
 #include "base/meta_access.hpp"
+#include "base/presence_rules.hpp"
 #include "phoenix/limits.hpp"
 #include "phoenix/meta_terms.hpp"
 #include "phoenix/options.hpp"

@@ -1,5 +1,6 @@
 #include "phoenix/outgoing_list.hpp"
 
+#include "base/presence_rules.hpp"
 #include "phoenix/meta_terms.hpp"
 #include "phoenix/options.hpp"
 

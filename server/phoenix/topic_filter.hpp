@@ -1,7 +1,7 @@
 // The topics that go one way, from Phoenix or to it.
 #pragma once
 
-#include "base/presence_rules.hpp"
+#include "common/topic_pattern.hpp"
 
 #include <algorithm>
 #include <string>

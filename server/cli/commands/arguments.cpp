@@ -1,7 +1,7 @@
 #include "cli/commands/arguments.hpp"
 
 #include "base/safe_text.hpp"
-#include "base/text.hpp"
+#include "common/duration.hpp"
 #include "json/ignored_member.hpp"
 #include "json/to_meta.hpp"
 

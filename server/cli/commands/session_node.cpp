@@ -1,7 +1,7 @@
 // The operations on the node: cluster, counters, subscriptions, the end.
-#include "base/text.hpp"
 #include "cli/commands/answers.hpp"
 #include "cli/commands/session.hpp"
+#include "common/duration.hpp"
 #include "host/host.hpp"
 
 #include <chrono>

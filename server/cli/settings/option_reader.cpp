@@ -6,6 +6,7 @@
 #include "cli/settings/command_line.hpp"
 #include "cli/settings/environment.hpp"
 #include "cli/settings/settings_file.hpp"
+#include "common/duration.hpp"
 
 #include <boost/program_options.hpp>
 #include <fmt/format.h>

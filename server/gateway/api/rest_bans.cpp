@@ -1,6 +1,6 @@
 #include "gateway/api/rest_bans.hpp"
 
-#include "base/text.hpp"
+#include "common/duration.hpp"
 #include "gateway/api/rest_events.hpp"
 #include "gateway/auth/json_web_key.hpp"
 #include "gateway/rooms/presence_json.hpp"

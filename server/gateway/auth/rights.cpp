@@ -1,7 +1,7 @@
 #include "gateway/auth/rights.hpp"
 
-#include "base/presence_rules.hpp"
 #include "base/text.hpp"
+#include "common/topic_pattern.hpp"
 #include "json/read.hpp"
 #include "json/to_meta.hpp"
 

@@ -1,6 +1,6 @@
 #include "gateway/peers/lease_json.hpp"
 
-#include "base/text.hpp"
+#include "common/duration.hpp"
 #include "gateway/auth/claims.hpp"
 #include "json/ignored_member.hpp"
 #include "json/names.hpp"

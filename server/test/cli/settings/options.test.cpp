@@ -1,8 +1,9 @@
 #include "cli/settings/options.hpp"
 
 #include "base/text.hpp"
-#include "test/support/catch.hpp"
+#include "common/duration.hpp"
 #include "test/process/harness.hpp"
+#include "test/support/catch.hpp"
 
 #include <algorithm>
 #include <filesystem>

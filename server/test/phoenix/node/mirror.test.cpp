@@ -1,6 +1,7 @@
 // `mirror` tracks the presences of Phoenix as leases in a rollcall tracker.
 #include "phoenix/mirror.hpp"
 
+#include "base/presence_rules.hpp"
 #include "phoenix/bridge.hpp"
 #include "phoenix/meta_terms.hpp"
 #include "phoenix/options.hpp"

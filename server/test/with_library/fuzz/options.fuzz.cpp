@@ -4,9 +4,10 @@
 #include "rollcall/options.hpp"
 
 #include "base/text.hpp"
-#include "test/system/fuzz/live_machine.hpp"
-#include "test/support/fuzz/target.hpp"
 #include "cli/settings/options.hpp"
+#include "common/duration.hpp"
+#include "test/support/fuzz/target.hpp"
+#include "test/system/fuzz/live_machine.hpp"
 
 #include <sys/mman.h>
 #include <unistd.h>
