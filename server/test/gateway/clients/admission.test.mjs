@@ -5,7 +5,7 @@ import { connect as dial } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { application } from "./application.mjs"
-import { LongPoll, WebSocket, connect, join, patience, push, token, until, within } from "./harness.mjs"
+import { LongPoll, WebSocket, ask, connect, join, patience, push, token, until, within } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import { way } from "./network.mjs"
 import test from "./runner.mjs"
@@ -21,10 +21,7 @@ async function school(t, handlers, ...args) {
   t.after(() => x.kill())
   return x
 }
-async function http(at, bearer, path, method, body) {
-  const x = await fetch(`${at.url}/api/${path}`, { method, body: JSON.stringify(body), headers: { authorization: `Bearer ${bearer}` } })
-  return { status: x.status, ...await x.json() }
-}
+const http = (at, bearer, path, method, body) => ask(at, method, "/api/" + path, body, { authorization: `Bearer ${bearer}` })
 const listed = async at => (await http(at, backend, "topics/" + room)).presences.map(x => x.key)
 const lists = (at, keys) => until(async () => `${await listed(at)}` === `${keys}`, `the list ${keys}`)
 const createLease = (at, bearer, key) => http(at, bearer, `topics/${room}/presences`, "POST", { key, ttl: "1h" })

@@ -1,17 +1,12 @@
 // What the backend of an application tells browsers, on all gateways: by HTTP and by JSON Lines.
 import assert from "node:assert/strict"
 import { createRequire } from "node:module"
-import { LongPoll, WebSocket, connect, end, gateway, join, keys, metric, patience, token, until, within } from "./harness.mjs"
+import { LongPoll, WebSocket, ask, connect, end, gateway, join, keys, metric, patience, token, until, within } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import { linkedPair } from "./network.mjs"
 import test from "./runner.mjs"
 
 const phoenixChannels = createRequire(import.meta.url)("phoenix-channels")
-
-async function ask(where, method, path, body, headers = {}) {
-  const answer = await fetch(where.url + path, { method, headers, body: body && (typeof body === "string" ? body : JSON.stringify(body)) })
-  return { status: answer.status, ...(await answer.json()) }
-}
 
 test("the backend sends events to a topic on all gateways, in order", async t => {
   const [a, b] = await linkedPair(t)

@@ -9,7 +9,7 @@ import { createClient } from "@supabase/supabase-js"
 import { EventSource } from "eventsource"
 import { Socket } from "phoenix"
 import { application } from "./application.mjs"
-import { LongPoll, Program, WebSocket, freePort, metric, raw, token, until } from "./harness.mjs"
+import { LongPoll, Program, WebSocket, ask, freePort, metric, raw, token, until } from "./harness.mjs"
 import { file, manualFile } from "./identity.mjs"
 import { exitAfterTests, way } from "./network.mjs"
 
@@ -28,10 +28,7 @@ async function start(t, ...args) {
   return x
 }
 
-async function api(at, method, path, body, jwt = backend) {
-  const response = await fetch(`${at.url}/api${path}`, { method, body: JSON.stringify(body), headers: { authorization: "Bearer " + jwt } })
-  return { status: response.status, ...await response.json() }
-}
+const api = (at, method, path, body, jwt = backend) => ask(at, method, "/api" + path, body, { authorization: "Bearer " + jwt })
 const banPath = (topic, key) => `${topic ? "/topics/" + topic : ""}/bans/${key}`
 const ban = (at, topic, key, ttl = "1h") => api(at, "PUT", banPath(topic, key), { ttl })
 const isListed = async (at, topic, key) => (await api(at, "GET", "/topics/" + topic)).presences.some(x => x.key === key)

@@ -3,27 +3,19 @@
 // With ROLLCALL_SCREENSHOTS=FOLDER it leaves the pictures of the README there.
 import { after, afterEach, before } from "node:test"
 import assert from "node:assert/strict"
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
+import { launchChromium } from "./chromium.mjs"
 import { Program, freePort, gateway, token, until } from "./harness.mjs"
 import test from "./runner.mjs"
 
-const chromium = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
-if (!chromium) {
-  console.log("SKIPPED: no Chromium: apt-get install chromium")
-  process.exit(0)
-}
 const require = createRequire(import.meta.url)
-const { chromium: driver } = require("playwright-core")
 const axe = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8")
 
-const flags = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-  "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage"]
-
 let browser
-before(async () => { browser = await driver.launch({ executablePath: chromium, args: flags }) })
+before(async () => { browser = await launchChromium() })
 afterEach(() => Promise.all(browser.contexts().map(x => x.close()))) // Their pages would keep reconnecting.
 after(() => browser.close())
 

@@ -3,24 +3,15 @@ import { after, afterEach, before } from "node:test"
 import assert from "node:assert/strict"
 import { createHmac } from "node:crypto"
 import { once } from "node:events"
-import { existsSync } from "node:fs"
 import { connect as dial, createServer } from "node:net"
-import { chromium as driver } from "playwright-core"
+import { launchChromium } from "./chromium.mjs"
 import { Program, freePort, gateway, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import test from "./runner.mjs"
 
-const chromium = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
-if (!chromium) {
-  console.log("SKIPPED: no Chromium: apt-get install chromium")
-  process.exit(0)
-}
-const flags = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-  "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage"]
-
 const errors = []
 let browser
-before(async () => { browser = await driver.launch({ executablePath: chromium, args: flags }) })
+before(async () => { browser = await launchChromium() })
 afterEach(async () => {
   await Promise.all(browser.contexts().map(x => x.close())) // Their pages would keep reconnecting.
   assert.deepEqual(errors.splice(0), [])

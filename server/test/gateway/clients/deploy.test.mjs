@@ -7,15 +7,11 @@ import { EventSource } from "eventsource"
 import { Presence, Socket } from "phoenix"
 import { Program, WebSocket, freePort, join, keys, token, until, within } from "./harness.mjs"
 import { Provider, SigningKey, certificate, file, manualBlocks } from "./identity.mjs"
-import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
+import { documentedProxy, exitAfterTests, requireProxy } from "./network.mjs"
 import { languages, lastSeenReader } from "./readers.mjs"
 
 exitAfterTests()
-
-if (!installed("nginx")) {
-  console.log("SKIPPED: no nginx: script/bootstrap --extended installs it")
-  process.exit(0)
-}
+requireProxy("nginx")
 
 const rounds = 10
 const tls = certificate(), origin = "https://example.org", secret = "0123456789abcdef".repeat(2)

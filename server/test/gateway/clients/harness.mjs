@@ -239,6 +239,12 @@ export function token(claims, { secret, key, alg = secret ? "HS256" : "RS256" })
   return `${text}.${signature}`
 }
 
+// Returns the members of a JSON response, and its status. A body that is a string is sent as it is.
+export async function ask(where, method, path, body, headers = {}) {
+  const answer = await fetch(where.url + path, { method, headers, body: typeof body === "string" ? body : JSON.stringify(body) })
+  return { status: answer.status, ...await answer.json() }
+}
+
 export const metric = async (where, name) => {
   const text = await (await fetch(`http://${where.metrics ?? where.http}/metrics`)).text()
   const line = text.split("\n").find(x => x.startsWith(name + " ") || x.startsWith(name + "{"))

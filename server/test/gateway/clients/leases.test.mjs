@@ -1,14 +1,10 @@
 // Leases through any gateway, and across restarts.
 import assert from "node:assert/strict"
-import { freePort, gateway, until } from "./harness.mjs"
+import { ask, freePort, gateway, until } from "./harness.mjs"
 import { manualFile } from "./identity.mjs"
 import { linkedPair, three } from "./network.mjs"
 import test from "./runner.mjs"
 
-async function ask(where, method, path, body) {
-  const answer = await fetch(where.url + path, { method, body: body && JSON.stringify(body) })
-  return { status: answer.status, ...(await answer.json()) }
-}
 const listed = async where => (await where.ask("list", { topic: "devices" })).presences
 
 async function device(t) {

@@ -4,22 +4,16 @@
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { randomBytes } from "node:crypto"
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { tmpdir } from "node:os"
 import { resolve } from "node:path"
+import { launchChromium } from "./chromium.mjs"
 import { Program, connect, freePort, join, metric, patience, push, until } from "./harness.mjs"
 import test from "./runner.mjs"
 
-const chromium = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
-if (!chromium) {
-  console.log("SKIPPED: no Chromium: apt-get install chromium")
-  process.exit(0)
-}
 const require = createRequire(import.meta.url)
 const example = resolve(process.env.ROLLCALL_DOCS, "../examples/live_room")
-const flags = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-  "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage"]
 
 // Does what the example's README says, in a copy and on other ports.
 async function startExample(t) {
@@ -54,7 +48,7 @@ test("the backend has 40 lines, and the page uses the phoenix.js of these tests"
 
 test("people see each other's avatars, typing, cursors and messages, and hear from the backend", async t => {
   const app = await startExample(t)
-  const browser = await require("playwright-core").chromium.launch({ executablePath: chromium, args: flags })
+  const browser = await launchChromium()
   t.after(() => browser.close())
   const errors = []
   const enter = async (name, options) => {

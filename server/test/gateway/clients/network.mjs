@@ -95,6 +95,13 @@ export async function way(t, { route, lag } = {}) {
 
 export const installed = name => [`/usr/sbin/${name}`, `/usr/local/sbin/${name}`, name].find(x => spawnSync(x, ["-v"]).status === 0)
 
+// Skips all tests of the file unless this proxy is installed.
+export function requireProxy(name) {
+  if (installed(name)) return
+  console.log(`SKIPPED: no ${name}: script/bootstrap --extended installs it`)
+  process.exit(0)
+}
+
 // Returns a `fetch` that trusts this certificate. That of Node.js has no such option.
 const fetchTrusting = ca => (url, { method, headers, body, signal } = {}) => new Promise((resolve, reject) => {
   askSecurely(url, { method, headers, signal, ca, agent: false },

@@ -2,21 +2,17 @@
 import { after } from "node:test"
 import assert from "node:assert/strict"
 import https from "node:https"
-import { spawn, spawnSync } from "node:child_process"
+import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { Program, WebSocket, connect, freePort, gateway, join, keys, raw, token, until, within } from "./harness.mjs"
 import { certificate } from "./identity.mjs"
-import { proxySettings } from "./network.mjs"
+import { installed, proxySettings, requireProxy } from "./network.mjs"
 import test from "./runner.mjs"
 
-const nginx = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "nginx"].find(x => spawnSync(x, ["-v"]).status === 0)
-if (!nginx) {
-  console.log("SKIPPED: no nginx: script/bootstrap --extended installs it")
-  process.exit(0)
-}
+requireProxy("nginx")
 
 const folder = mkdtempSync(path(tmpdir(), "rollcall-"))
 after(() => rmSync(folder, { recursive: true }))
@@ -42,7 +38,7 @@ async function proxy(t, port, a, b) {
   writeFileSync(path(own, "nginx.conf"), `daemon off; master_process off; pid ${own}/pid; error_log stderr;
     events { worker_connections 256; }
     http { access_log off; ${places}\n${shown}\n}`)
-  const child = spawn(nginx, ["-p", own, "-c", path(own, "nginx.conf")], { stdio: ["ignore", "ignore", "pipe"] })
+  const child = spawn(installed("nginx"), ["-p", own, "-c", path(own, "nginx.conf")], { stdio: ["ignore", "ignore", "pipe"] })
   let log = ""
   child.stderr.on("data", x => { log += x })
   const exit = once(child, "exit")

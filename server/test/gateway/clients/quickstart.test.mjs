@@ -2,19 +2,13 @@
 // that page are running. Only the ports are replaced.
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
-import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, resolve } from "node:path"
-import { chromium } from "playwright-core"
+import { launchChromium } from "./chromium.mjs"
 import { Program, freePort, gateway, member, until } from "./harness.mjs"
 import { manualBlocks } from "./identity.mjs"
 import test from "./runner.mjs"
-
-const executablePath = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
-if (!executablePath) {
-  console.log("SKIPPED: no Chromium: apt-get install chromium")
-  process.exit(0)
-}
 
 test("two tabs of the quickstart list each other, and a hidden tab reconnects", async t => {
   const folder = mkdtempSync(tmpdir() + "/rollcall-"), ports = {}
@@ -43,7 +37,7 @@ test("two tabs of the quickstart list each other, and a hidden tab reconnects", 
   const url = `http://127.0.0.1:${ports[8080]}`
   await until(() => fetch(url).then(x => x.ok, () => false), "the page is served")
 
-  const browser = await chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-gpu", "--disable-background-networking"] })
+  const browser = await launchChromium()
   t.after(() => browser.close())
   const [ada, bob] = await Promise.all(["Ada", "<b>Bob"].map(async name => {
     const page = await browser.newPage({ viewport: { width: 360, height: 740 }, isMobile: true })

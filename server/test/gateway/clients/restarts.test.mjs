@@ -9,13 +9,11 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { application } from "./application.mjs"
 import { freePort, raw, token, until, within } from "./harness.mjs"
 import { file } from "./identity.mjs"
-import { documentedProxy, installed } from "./network.mjs"
+import { documentedProxy, requireProxy } from "./network.mjs"
 import test from "./runner.mjs"
 
-if (!installed("nginx") || !installed("haproxy")) {
-  console.log("SKIPPED: no nginx or no HAProxy: script/bootstrap --extended installs them")
-  process.exit(0)
-}
+requireProxy("nginx")
+requireProxy("haproxy")
 
 const secret = "a secret of thirty-two bytes, or more", room = "realtime:room"
 const settings = ["--jwt-secret-file", file(secret), "--allow", "read, track, broadcast on *", "--trusted-proxy", "127.0.0.1", "--join-rate", "10000"]

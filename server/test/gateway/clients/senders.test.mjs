@@ -5,7 +5,7 @@ import { execFile } from "node:child_process"
 import { dirname } from "node:path"
 import { promisify } from "node:util"
 import { RealtimeClient } from "@supabase/realtime-js"
-import { LongPoll, Program, WebSocket, connect, gateway, join, metas, named, patience, push, raw, refusal, token, until, within } from "./harness.mjs"
+import { LongPoll, Program, WebSocket, ask, connect, gateway, join, metas, named, patience, push, raw, refusal, token, until, within } from "./harness.mjs"
 import { file, manualBlocks } from "./identity.mjs"
 import test from "./runner.mjs"
 
@@ -49,10 +49,7 @@ async function joined(socket, topic, params) {
   assert.ok(reply.ok, JSON.stringify(reply))
   return { ...x, key: reply.ok.key }
 }
-async function http(where, method, path, jwt, body) {
-  const response = await fetch(`${where.url}/api/${path}`, { method, headers: jwt ? { authorization: `Bearer ${jwt}` } : {}, body: JSON.stringify(body) })
-  return { status: response.status, ...await response.json() }
-}
+const http = (where, method, path, jwt, body) => ask(where, method, "/api/" + path, body, jwt ? { authorization: `Bearer ${jwt}` } : {})
 function realtime(t, where, options = {}) {
   const x = new RealtimeClient(`ws://${where.http}/socket`, {
     transport: WebSocket, params: { apikey: "sb_publishable_key" }, timeout: patience, reconnectAfterMs: () => 100, ...options,

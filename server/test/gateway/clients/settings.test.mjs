@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process"
 import { createPublicKey } from "node:crypto"
 import { writeFileSync } from "node:fs"
 import { application } from "./application.mjs"
-import { Program, gateway, patience, token, until } from "./harness.mjs"
+import { Program, ask, gateway, patience, token, until } from "./harness.mjs"
 import { Provider, SigningKey, certificate, file, manualBlocks } from "./identity.mjs"
 import test from "./runner.mjs"
 
@@ -13,10 +13,7 @@ const signed = claims => token(claims, { secret })
 const run = (args, env = {}, input = "") => spawnSync(process.env.ROLLCALL, args, { env: { ...process.env, ...env }, input, encoding: "utf8", timeout: patience })
 const explain = (caller, args, env) => run(["token", "--explain", typeof caller === "string" ? caller : JSON.stringify(caller), ...args], env)
 const config = text => ["--config", file(text + "\n")]
-async function http(where, jwt, method, path, body) {
-  const response = await fetch(`${where.url}/api/${path}`, { method, headers: { authorization: `Bearer ${jwt}` }, body: JSON.stringify(body) })
-  return { status: response.status, ...await response.json() }
-}
+const http = (where, jwt, method, path, body) => ask(where, method, "/api/" + path, body, { authorization: `Bearer ${jwt}` })
 
 test("a setting that would open a topic or turn a guard off is refused with its cause", () => {
   const refused = (args, env, cause) => {

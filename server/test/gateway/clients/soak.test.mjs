@@ -3,13 +3,10 @@
 import assert from "node:assert/strict"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { LongPoll, Presence, Program, WebSocket, connect, freePort, until } from "./harness.mjs"
-import { documentedProxy, installed } from "./network.mjs"
+import { documentedProxy, requireProxy } from "./network.mjs"
 import test from "./runner.mjs"
 
-if (!installed("nginx")) {
-  console.log("SKIPPED: no nginx: script/bootstrap --extended installs it")
-  process.exit(0)
-}
+requireProxy("nginx")
 
 const topic = "realtime:room", rounds = Number(process.env.SOAK_ROUNDS ?? 3), seed = Number(process.env.SOAK_SEED ?? 1)
 let state = seed
