@@ -4,13 +4,13 @@
 
 #include "rollcall/options.hpp"
 #include "faults/checker.hpp"
+#include "test/support/localhost.hpp"
 
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <arpa/inet.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <set>
@@ -85,21 +85,10 @@ cluster::~cluster() {
   for (const int fd : unread_) ::close(fd);
 }
 
-namespace {
-
-bool knows_localhost() {
-  addrinfo* found = nullptr;
-  if (::getaddrinfo("localhost", nullptr, nullptr, &found) != 0) return false;
-  ::freeaddrinfo(found);
-  return true;
-}
-
-} // namespace
-
 means cluster::can() const {
   return {proxy_ != nullptr,  !settings_.tls_dir.empty(),
           spaces_ != nullptr, !settings_.faketime.empty(),
-          knows_localhost(),  settings_.periods.down >= std::chrono::seconds{10}};
+          test::knows_localhost(), settings_.periods.down >= std::chrono::seconds{10}};
 }
 
 instant cluster::now() const {

@@ -6,7 +6,6 @@
 using namespace rollcall;
 using namespace rollcall::crdt;
 using namespace rollcall::crdt::merging;
-using rollcall::test::parcel;
 
 TEST_CASE("a range adds the presences that were born in it and removes those that died") {
   copy c;

@@ -1,19 +1,17 @@
 // Where real programs take their settings from: command line, environment,
 // settings file. Also what Kubernetes puts into the environment, secrets, and
 // the log as JSON.
+#include "test/gateway/server/page.hpp"
 #include "test/process/harness.hpp"
 #include "test/support/catch.hpp"
 
 #include <boost/json/parse.hpp>
 
 #include <algorithm>
-#include <cstdint>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <netinet/in.h>
 #include <sstream>
-#include <sys/socket.h>
 #include <unistd.h>
 
 using namespace rollcall::test;
@@ -62,23 +60,11 @@ finished served(std::vector<std::string> args) {
 
 /// Returns the status of the answer of a gateway on loopback: "200".
 std::string status(const std::string& address, const std::string& path, const std::string& token) {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in where{};
-  where.sin_family = AF_INET;
-  where.sin_port =
-      htons(static_cast<std::uint16_t>(std::stoi(address.substr(address.find(':') + 1))));
-  where.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  std::string answer;
-  if (::connect(fd, reinterpret_cast<const sockaddr*>(&where), sizeof where) == 0) {
-    const auto request = "GET " + path + " HTTP/1.1\r\nHost: " + address
-                         + (token.empty() ? "" : "\r\nAuthorization: Bearer " + token)
-                         + "\r\nConnection: close\r\n\r\n";
-    static_cast<void>(!::write(fd, request.data(), request.size()));
-    char chunk[4096];
-    for (ssize_t n; (n = ::read(fd, chunk, sizeof chunk)) > 0;)
-      answer.append(chunk, static_cast<std::size_t>(n));
-  }
-  ::close(fd);
+  connection gateway{address};
+  gateway.send("GET " + path + " HTTP/1.1\r\nHost: " + address
+               + (token.empty() ? "" : "\r\nAuthorization: Bearer " + token)
+               + "\r\nConnection: close\r\n\r\n");
+  const auto answer = gateway.read(std::string::npos);
   return answer.substr(std::min<std::size_t>(answer.find(' ') + 1, answer.size()), 3);
 }
 

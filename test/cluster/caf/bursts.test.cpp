@@ -2,22 +2,18 @@
 // has the other cases.
 #include "rollcall/rollcall.hpp"
 #include "test/support/catch.hpp"
+#include "test/support/eventually.hpp"
 #include "test/support/relay.hpp"
 
 #include <atomic>
 #include <memory>
 #include <string>
-#include <thread>
 
 namespace bursts {
 namespace {
 
 using namespace std::chrono_literals;
-
-bool eventually(const auto& holds) {
-  for (int i = 0; i < 6000 && !holds(); ++i) std::this_thread::sleep_for(10ms);
-  return holds();
-}
+using polling::eventually;
 
 TEST_CASE("a burst to a resolved actor keeps the link, and each message arrives or is counted") {
   rollcall::config config_a;

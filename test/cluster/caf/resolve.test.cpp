@@ -1,6 +1,7 @@
 // An endpoint asks another node for the handles of several actors, and answers once.
 #include "test/cluster/caf/node.hpp"
 #include "test/support/catch.hpp"
+#include "test/support/eventually.hpp"
 
 #include <optional>
 
@@ -89,12 +90,7 @@ TEST_CASE("a node rejects resolves of its peers while too many wait for a shard"
   compat::anon_send(b.endpoint(), attach_shard{{"lobby", 1, 1500ms, 30s, 1200s}, 0, shard});
   REQUIRE(a.wait_links({"b"}));
   REQUIRE(b.wait_links({"a"}));
-  const auto comes_true = [](const auto& condition) {
-    const auto end = std::chrono::steady_clock::now() + 2min;
-    for (; std::chrono::steady_clock::now() < end; std::this_thread::sleep_for(5ms))
-      if (condition()) return true;
-    return false;
-  };
+  const auto comes_true = [](const auto& holds) { return polling::eventually(holds, 2min, 5ms); };
 
   compat::anon_send(a.endpoint(), resolve_remote{"lobby", "b", std::vector<actor_number>(limit)});
   CHECK(comes_true([&] { return *asked == limit; }));

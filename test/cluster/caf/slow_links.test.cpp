@@ -2,6 +2,7 @@
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
 #include "test/support/catch.hpp"
+#include "test/support/eventually.hpp"
 #include "test/support/open_descriptors.hpp"
 #include "test/support/relay.hpp"
 
@@ -10,16 +11,6 @@ using namespace rollcall::cluster;
 using namespace rollcall::cluster::test;
 using namespace std::chrono_literals;
 using rollcall::test::count_open_descriptors;
-
-namespace {
-
-template <class Condition>
-bool holds_within_a_minute(Condition condition) {
-  for (int i = 0; i < 3000 && !condition(); ++i) std::this_thread::sleep_for(20ms);
-  return condition();
-}
-
-} // namespace
 
 TEST_CASE("a frame that takes longer than the link's timeout arrives, and the link stays") {
   const bool with_tls = GENERATE(false, true);
@@ -82,5 +73,5 @@ TEST_CASE("a node that had a link keeps no descriptor after it has stopped") {
     REQUIRE(seed.wait_links({}));
     held = guest.endpoint;
   }
-  CHECK(holds_within_a_minute([&] { return count_open_descriptors() <= before; }));
+  CHECK(polling::eventually([&] { return count_open_descriptors() <= before; }));
 }

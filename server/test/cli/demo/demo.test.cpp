@@ -1,5 +1,6 @@
 // `rollcall demo`: its parts, and complete runs in the terminal and for browsers.
 #include "test/support/catch.hpp"
+#include "test/gateway/server/page.hpp"
 #include "test/process/harness.hpp"
 #include "cli/demo/roll.hpp"
 #include "cli/demo/view.hpp"
@@ -8,8 +9,6 @@
 
 #include <csignal>
 #include <fstream>
-#include <netinet/in.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 using namespace rollcall::test;
@@ -126,31 +125,6 @@ TEST_CASE("the demo ends its processes when it is stopped") {
   CHECK(process.wait(patience) == 1);
   for (const auto child : children) CHECK(eventually([&] { return ::kill(child, 0) != 0; }));
 }
-
-namespace {
-
-/// Returns the answer of a server on loopback to a GET request, or "".
-std::string get(const std::string& address, const std::string& path) {
-  const auto port = static_cast<std::uint16_t>(std::stoi(address.substr(address.find(':') + 1)));
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in where{};
-  where.sin_family = AF_INET;
-  where.sin_port = htons(port);
-  where.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  std::string answer;
-  if (::connect(fd, reinterpret_cast<const sockaddr*>(&where), sizeof where) == 0) {
-    const auto request =
-        "GET " + path + " HTTP/1.1\r\nHost: " + address + "\r\nConnection: close\r\n\r\n";
-    static_cast<void>(!::write(fd, request.data(), request.size()));
-    char chunk[4096];
-    for (ssize_t n; (n = ::read(fd, chunk, sizeof chunk)) > 0;)
-      answer.append(chunk, static_cast<std::size_t>(n));
-  }
-  ::close(fd);
-  return answer;
-}
-
-} // namespace
 
 TEST_CASE("the demo for browsers serves until it is stopped, and restarts a killed node") {
   using rollcall::tool::child_process;

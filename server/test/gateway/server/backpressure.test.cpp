@@ -4,6 +4,7 @@
 #include "rollcall/rollcall.hpp"
 #include "test/gateway/server/page.hpp"
 #include "test/support/catch.hpp"
+#include "test/support/eventually.hpp"
 
 #include <caf/all.hpp>
 
@@ -51,12 +52,7 @@ struct gateway_node {
 };
 
 bool comes_true(const std::function<bool()>& condition) {
-  const auto end = std::chrono::steady_clock::now() + std::chrono::minutes{2};
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() > end) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds{20});
-  }
-  return true;
+  return polling::eventually(condition, std::chrono::minutes{2}, std::chrono::milliseconds{20});
 }
 
 /// Returns all that arrives up to and including that text.

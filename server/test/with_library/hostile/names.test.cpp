@@ -5,7 +5,6 @@
 #include "test/support/certificates.hpp"
 #include "test/cluster/caf/member.hpp"
 #include "test/with_library/hostile/honest.hpp"
-#include "test/cluster/caf/member.hpp"
 
 #include <csignal>
 #include <filesystem>
