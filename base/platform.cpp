@@ -9,7 +9,6 @@
 #include <cstdio>
 #include <cstring>
 #include <fcntl.h>
-#include <format>
 #include <fstream>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -153,8 +152,10 @@ std::optional<inet_diag_msg> find_socket(const tcp_end& from, const tcp_end& to)
 
 /// Spells an address as /proc/net/tcp or /proc/net/tcp6 does.
 std::string in_proc(const tcp_end& x, bool as_ipv4) {
-  const auto prefix = as_ipv4 ? "" : std::format("{:08X}{:08X}{:08X}", x.ip[0], x.ip[1], x.ip[2]);
-  return std::format("{}{:08X}:{:04X}", prefix, x.ip[3], ntohs(x.port));
+  std::array<char, 40> text{};
+  std::snprintf(text.data(), text.size(), "%08X%08X%08X%08X:%04X", x.ip[0], x.ip[1], x.ip[2],
+                x.ip[3], ntohs(x.port));
+  return text.data() + (as_ipv4 ? 24 : 0);
 }
 
 } // namespace

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <fcntl.h>
-#include <format>
 #include <system_error>
 #include <utility>
 
@@ -99,7 +98,7 @@ const char* wrong_prose(std::string_view line) {
 }
 
 std::string pem_error(std::size_t line, std::string_view what) {
-  return std::format("is not valid PEM: line {} {}", line, what);
+  return "is not valid PEM: line " + std::to_string(line) + " " + std::string{what};
 }
 
 } // namespace
