@@ -84,7 +84,7 @@ std::shared_ptr<const connection_guard> guard_of(node& x) {
 std::unique_ptr<tcp_connection> dialed(const preamble& ours, const std::string& where) {
   dial_how how;
   how.ours = ours;
-  auto x = dial(parse_address(where).value(), how);
+  auto x = dial(rollcall::parse_address(where).value(), how);
   REQUIRE(x.connection != nullptr);
   auto out = std::make_unique<tcp_connection>();
   std::swap(out->fd, x.connection->fd);
@@ -146,7 +146,7 @@ TEST_CASE("connections that crossed are closed on both sides, and the link is ma
   std::optional<slow_ear> to_a{std::in_place, a.address(), encode(of_b).size()};
   std::optional<slow_ear> to_b{std::in_place, b.address(), encode(of_a).size()};
   auto there = dialed(of_a, to_b->address()), back = dialed(of_b, to_a->address());
-  const auto port = [](const node& x) { return parse_address(x.address()).value().port; };
+  const auto port = [](const node& x) { return rollcall::parse_address(x.address()).value().port; };
   // Both nodes must have a connection before either learns that the other one dials.
   {
     caf::scoped_actor one{a.system()}, two{b.system()};
