@@ -102,19 +102,21 @@ function(rollcall_unoptimized target)
   endif()
 endfunction()
 
+# rollcall_precompile(): compiles rollcall/rollcall.hpp, with all of CAF, once for all programs of rollcall_light.
+function(rollcall_precompile)
+  set(empty ${PROJECT_BINARY_DIR}/generated/empty.cpp)
+  file(CONFIGURE OUTPUT ${empty} CONTENT "// for CMake, which compiles headers for targets with sources\n")
+  add_library(rollcall_header OBJECT EXCLUDE_FROM_ALL ${empty})
+  target_link_libraries(rollcall_header PRIVATE rollcall::rollcall)
+  rollcall_target(rollcall_header)
+  target_compile_options(rollcall_header PRIVATE -fPIE) # as the programs
+  rollcall_unoptimized(rollcall_header)
+  target_precompile_headers(rollcall_header PRIVATE <rollcall/rollcall.hpp>)
+endfunction()
+
 # rollcall_light(<target>): for a program that includes rollcall/rollcall.hpp and computes little. A
-# release build does not optimise it, and reads this header, with all of CAF, once for all of them.
+# release build does not optimise it.
 function(rollcall_light target)
-  if(NOT TARGET rollcall_header)
-    set(empty ${PROJECT_BINARY_DIR}/generated/empty.cpp)
-    file(CONFIGURE OUTPUT ${empty} CONTENT "// for CMake, which compiles headers for targets with sources\n")
-    add_library(rollcall_header OBJECT EXCLUDE_FROM_ALL ${empty})
-    target_link_libraries(rollcall_header PRIVATE rollcall::rollcall)
-    rollcall_target(rollcall_header)
-    target_compile_options(rollcall_header PRIVATE -fPIE) # as the programs
-    rollcall_unoptimized(rollcall_header)
-    target_precompile_headers(rollcall_header PRIVATE <rollcall/rollcall.hpp>)
-  endif()
   rollcall_unoptimized(${target})
   target_precompile_headers(${target} REUSE_FROM rollcall_header)
 endfunction()

@@ -2,13 +2,13 @@
 #pragma once
 
 #include "cluster/gossip/diff_builder.hpp"
-#include "sim/history_judge.hpp"
+#include "sim/history_history.hpp"
 
 namespace rollcall::sim {
 
 /// Passes the diffs of a published step to the judge, with `first` and `last`.
 inline void show_diffs(const cluster::gossip& machine, std::span<const cluster::report> reports,
-                       history_judge<ref>& judge) {
+                       history_judge<ref>& history) {
   const auto& table = machine.state().table();
   actors::diff_builder diffs;
   actors::first_and_last counts;
@@ -17,7 +17,7 @@ inline void show_diffs(const cluster::gossip& machine, std::span<const cluster::
     counts.passed(one.changes);
     diffs.build(table, one.changes, nullptr);
     counts.fill_in(table, diffs);
-    judge.see(told_by(diffs.last()));
+    history.see(told_by(diffs.last()));
   }
 }
 

@@ -18,8 +18,8 @@ rollcall_programs(installed_targets
 # Without options, script/test builds only default_tests, and with --server only server_tests. It compiles the
 # second group of each while the real-time suites run. A test that needs another program must have the label
 # full or extended.
-rollcall_programs(default_real_time_tests test_actors test_idle_queries test_net keys_hub)
-rollcall_programs(default_tests default_real_time_tests rollcall_sim test_crdt test_protocols test_virtual)
+rollcall_programs(default_real_time_tests test_actors test_net keys_hub)
+rollcall_programs(default_tests default_real_time_tests test_crdt test_protocols test_virtual)
 if(TARGET rollcall_program)
   rollcall_programs(server_real_time_tests
     rollcall_demo rollcall_program gateway_application rollcall_faults test_process test_guarantees example_readme)

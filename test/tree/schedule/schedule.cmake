@@ -24,6 +24,8 @@ set_tests_properties(
 # not in default_tests. CMakeLists.txt collects the tests of whole directories.
 set_tests_properties(
   ${full_tests} application_code base base_portable own_connections cluster conformance keys keys_mixed
+  idle_queries simulation_loads simulation_same_deadline simulation_leaves_in_pieces simulation_keys
+  simulation_options simulation_options_of_a_seed simulation_wrong_options
   regression simulation upstream upstream_actors docs_terminals_tutorial docs_terminals_existing_program
   PROPERTIES LABELS full)
 
