@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cluster/gossip/diff_builder.hpp"
-#include "sim/history_history.hpp"
+#include "sim/history_judge.hpp"
 
 namespace rollcall::sim {
 

@@ -8,6 +8,7 @@
 
 using namespace rollcall::cluster;
 using namespace std::chrono_literals;
+using rollcall::random_stream;
 
 TEST_CASE("waits double up to the limit, and at least half of each is fixed") {
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
