@@ -75,7 +75,7 @@ void address_of(std::string_view text) {
   for (auto zero : {port_zero::refused, port_zero::allowed}) {
     const auto a = parse_address(text, zero);
     if (!a) {
-      must(a.message.empty() && is_printable(a.error().message),
+      must(!a.error().message.empty() && is_printable(a.error().message),
            "address: an error message has one line");
       continue;
     }

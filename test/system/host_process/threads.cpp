@@ -1,7 +1,7 @@
 // An application that limits CAF to two workers has few threads on a large host (large_host.cpp).
 // A node that cannot start a thread says so.
-#include "../../eventually.hpp"
 #include "cluster/runtime/caf_system.hpp"
+#include "test/support/eventually.hpp"
 
 #include <array>
 #include <cstdlib>
