@@ -24,6 +24,7 @@ SUITES = {
     "cluster/caf/": "net actors virtual virtual_runs",
     "actors/": "actors upstream_actors virtual virtual_runs schedules idle_queries",
     "host/": "actors gateway_sockets process",
+    "server/common/": "gateway phoenix process",
     "server/json/": "json",
     "server/gateway/": "gateway gateway_sockets gateway_sim gateway_channels",
     "server/gateway/api/": "gateway_http gateway_rest gateway_access gateway_backend gateway_changes gateway_leases",
