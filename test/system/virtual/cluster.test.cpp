@@ -1,4 +1,5 @@
-// The promises of rollcall/testing.hpp, through public headers only.
+// The promises of rollcall/testing.hpp.
+#include "cluster/runtime/caf_actors.hpp"
 #include "rollcall/caf_metrics.hpp"
 #include "rollcall/flow.hpp"
 #include "rollcall/testing.hpp"
