@@ -136,6 +136,9 @@ void tracker_request::send(const subscribe_msg& request,
 void tracker_request::subscribe(subscribe_msg request, std::shared_ptr<follower_handle> follower,
                                 const reply_to<subscribe_reply>& reply, millis interval) const {
   if (!request.who) request.who = sender_;
+  // A shard drops its call after the reply, when that other actor system may be gone.
+  if (request.who && request.who->home_system != &home_->system())
+    return reply(make_error(errc::other_system));
   auto only = only_shard_;
   if (!only && request.what == selection::topic) only = home_->shard_of(request.text);
   if (!only && home_->size() == 1) only = 0;

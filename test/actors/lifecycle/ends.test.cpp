@@ -228,6 +228,15 @@ TEST_CASE("a null handle and an actor of another actor system have their own err
   CHECK(code(t.observe_actor(stranger)) == errc::other_system);
 }
 
+TEST_CASE("no shard gets to hold a subscriber of another actor system, which may end first") {
+  std::promise<void> go;
+  test_system system, other;
+  const auto t = system.started({}, blocks_on_info(go));
+  const auto blocked = t.async(rollcall::info_msg{});
+  CHECK(code(t.with_timeout(10ms).subscribe_actor(other.idle(), on_all())) == errc::other_system);
+  go.set_value();
+}
+
 TEST_CASE("update accepts an empty meta that is written as {}") {
   test_system system;
   auto t = system.started();
