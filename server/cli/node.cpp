@@ -67,9 +67,10 @@ const char* serve(session& s, const interrupt& stop, bool no_input) {
     if (!s.over() && !stop.asked()) s.take(line, too_long);
   };
   command_input input(no_input);
-  while (!s.over())
-    if (!input.read(stop, [&](std::string_view bytes) { lines.feed(bytes, take); })) break;
+  while (!s.over() && input.read(stop, [&](std::string_view bytes) { lines.feed(bytes, take); }))
+    s.answer_changes();
   if (!s.over() && !stop.asked()) lines.finish(take);
+  s.answer_changes();
   if (s.over()) return "quit";
   if (stop.terminated()) return "SIGTERM";
   return stop.asked() ? "a signal arrived, or stdout was closed" : "end of input";

@@ -31,6 +31,12 @@ auto hold_reply(line_output& out, const json_writer& start) {
   };
 }
 
+bool changes_one_presence(const command& cmd) {
+  const arguments in(cmd);
+  return (cmd.op == "track" || cmd.op == "update" || cmd.op == "untrack") && in.has("key")
+         && !in.has("lease");
+}
+
 } // namespace
 
 refusal to_refusal(const caf::error& why) {
@@ -51,23 +57,23 @@ session::session(rollcall::tracker t, cluster_node c, stand_ins& actors, line_ou
       await_readiness_(std::move(await_readiness)),
       interrupted_(std::move(interrupted)),
       count_(std::move(count)),
-      more_(std::move(more)) {}
+      more_(std::move(more)),
+      changes_(
+          tracker_, [this](std::string line) { out_.write(std::move(line)); },
+          [this](const char* op, const std::string& id, const caf::error& why) {
+            refuse(op, id, to_refusal(why));
+            out_.follow_held_lines(); // The next answers must not overtake this one.
+          }) {}
 
 void session::take(std::string_view line, bool too_long) {
   ++lines_;
   if (delayed_reply_ && (too_long || !is_blank(line))) (*delayed_reply_)();
-  if (too_long) {
-    out_.write_after_held(
-        error_answer({}, {"too_large", "a line must be at most " + std::to_string(max_line_bytes)
-                                           + " bytes long: this one was skipped"}));
-    return;
-  }
+  if (too_long)
+    return refuse({}, {}, {"too_large", "a line must be at most " + std::to_string(max_line_bytes)
+                                            + " bytes long: this one was skipped"});
   if (is_blank(line)) return;
   auto parsed = parse_command(line, lines_);
-  if (auto* wrong = std::get_if<bad_line>(&parsed)) {
-    out_.write_after_held(error_answer(wrong->id, wrong->why));
-    return;
-  }
+  if (auto* wrong = std::get_if<bad_line>(&parsed)) return refuse({}, wrong->id, wrong->why);
   const auto& cmd = std::get<command>(parsed);
   const auto found = operations().find(cmd.op);
   const auto extra = more_.find(cmd.op);
@@ -78,10 +84,11 @@ void session::take(std::string_view line, bool too_long) {
     const auto meant = nearest_name(cmd.op, names);
     const auto way = meant.empty() ? fmt::format("use one of {}", fmt::join(names, ", "))
                                    : fmt::format("did you mean \"{}\"?", meant);
-    return out_.write_after_held(error_answer(cmd.id, {"unknown_op", "unknown op: " + way}));
+    return refuse(cmd.op, cmd.id, {"unknown_op", "unknown op: " + way});
   }
   outcome refused;
   try {
+    if (!changes_one_presence(cmd)) answer_changes();
     arguments in(cmd);
     if (found != operations().end()) {
       out_.follow_held_lines(); // An event must not overtake the reply that it outdates.
@@ -97,10 +104,14 @@ void session::take(std::string_view line, bool too_long) {
   } catch (const std::exception& e) { // probably bad_alloc: only this command fails
     refused = refusal{"internal", std::string("the command failed: ") + e.what()};
   }
-  if (!refused) return;
-  if (refused->code == to_string(errc::limit_reached))
-    log_seldom(log_level::warning, refused->code, {{"op", cmd.op}, {"why", refused->message}});
-  out_.write_after_held(error_answer(cmd.id, *refused));
+  if (refused) refuse(cmd.op, cmd.id, *refused);
+}
+
+void session::refuse(std::string_view op, const std::string& id, const refusal& why) {
+  answer_changes();
+  if (why.code == to_string(errc::limit_reached))
+    log_seldom(log_level::warning, why.code, {{"op", std::string{op}}, {"why", why.message}});
+  out_.write_after_held(error_answer(id, why));
 }
 
 session::found_actor session::actor_for(arguments& in) {
@@ -140,6 +151,7 @@ session::found_actor session::actor_known(arguments& in) {
 }
 
 session::outcome session::ok(const arguments& in) {
+  answer_changes();
   out_.write(begin_answer(in).close('}').take());
   return std::nullopt;
 }

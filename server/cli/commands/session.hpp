@@ -1,4 +1,4 @@
-// Executes the commands of a driver, one after the other.
+// Executes the commands of a driver in their order.
 //
 // The table of operations is in session_ops.cpp. Every line gets exactly one answer, in the
 // order of the lines, except that blank lines are ignored.
@@ -13,6 +13,7 @@
 #include "cli/commands/feed.hpp"
 #include "cli/commands/json_lines.hpp"
 #include "cli/commands/lease_names.hpp"
+#include "cli/commands/open_changes.hpp"
 #include "cli/output/line_output.hpp"
 #include "cli/commands/stand_ins.hpp"
 
@@ -54,8 +55,10 @@ public:
 
   /// For tests: allows ops that damage this node.
   void allow_damage() noexcept { damage_ = true; }
-  /// Executes the command in a line, and writes its answer.
+  /// Executes the command in a line. The answer to a change may wait until `answer_changes`.
   void take(std::string_view line, bool too_long);
+  /// Call it before waiting for more lines.
+  void answer_changes() { changes_.answer_all(); }
   /// Returns true if a command has ended the session: stop reading.
   bool over() const noexcept { return over_; }
 
@@ -100,6 +103,9 @@ private:
   found_actor actor_known(arguments&);
   template <class Read>
   outcome answer_list(const arguments&, Read presences);
+  template <class Message>
+  outcome send_change(const arguments&, Message);
+  void refuse(std::string_view op, const std::string& id, const refusal&);
   outcome ok(const arguments&);
   outcome updated(const arguments&, const update_reply&);
   outcome set_blocked(arguments&, bool blocked);
@@ -123,6 +129,7 @@ private:
   bool damage_ = false;
   std::map<std::pair<selection, std::string>, subscribed> feeds_;
   lease_names leases_;
+  open_changes changes_;
   struct directions {
     bool in = false, out = false;
   };

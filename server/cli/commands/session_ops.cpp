@@ -52,6 +52,12 @@ const std::map<std::string_view, session::operation>& session::operations() {
   return all;
 }
 
+template <class Message>
+session::outcome session::send_change(const arguments& in, Message change) {
+  changes_.send(std::move(change), in.id(), begin_answer(in), !feeds_.empty());
+  return std::nullopt;
+}
+
 session::outcome session::track(arguments& in) {
   if (in.has("lease")) return track_lease(in);
   const auto topic = in.text("topic"), key = in.text("key");
@@ -59,10 +65,7 @@ session::outcome session::track(arguments& in) {
   if (!in.ok()) return in.problem();
   auto who = actor_for(in);
   if (auto* why = std::get_if<refusal>(&who)) return *why;
-  auto joined = tracker_.track(std::get<caf::actor>(who), topic, key, data);
-  if (!joined) return to_refusal(joined.error());
-  out_.write(begin_answer(in).member("ref", to_string(*joined)).close('}').take());
-  return std::nullopt;
+  return send_change(in, track_msg{std::get<caf::actor>(who).address(), topic, key, data});
 }
 
 session::outcome session::track_many(arguments& in) {
@@ -103,8 +106,7 @@ session::outcome session::update(arguments& in) {
   if (auto* why = std::get_if<refusal>(&who)) return *why;
   const auto& actor = std::get<caf::actor>(who);
   if (!actor) return to_refusal(errc::nopresence);
-  const auto done = tracker_.update(actor, topic, key, data);
-  return done ? updated(in, *done) : outcome{to_refusal(done.error())};
+  return send_change(in, update_msg{actor.address(), topic, key, data});
 }
 
 session::outcome session::updated(const arguments& in, const update_reply& x) {
@@ -130,7 +132,8 @@ session::outcome session::untrack(arguments& in) {
   if (!in.ok()) return in.problem();
   const auto& actor = std::get<caf::actor>(who);
   if (!actor) return ok(in); // idempotent
-  auto done = all ? tracker_.untrack(actor) : tracker_.untrack(actor, topic, key);
+  if (!all) return send_change(in, untrack_msg{actor.address(), topic, key});
+  const auto done = tracker_.untrack(actor);
   return done ? ok(in) : outcome{to_refusal(done.error())};
 }
 
