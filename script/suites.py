@@ -20,7 +20,7 @@ SUITES = {
     "cluster/wire/": "cluster simulation",
     "cluster/gossip/": "simulation upstream regression",
     "cluster/mesh/": "cluster",
-    "cluster/runtime/": "actors net virtual schedules",
+    "cluster/runtime/": "actors net virtual schedules idle_queries",
     "cluster/caf/": "net actors virtual virtual_runs",
     "actors/": "actors upstream_actors virtual virtual_runs schedules idle_queries",
     "host/": "actors gateway_sockets process",

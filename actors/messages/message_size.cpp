@@ -6,9 +6,6 @@ namespace rollcall::actors {
 
 namespace {
 
-/// Covers the numbers and lengths of a presence: its pid, two refs, and the flags of a change.
-constexpr std::size_t fixed_bytes_per_presence = 128;
-
 class diff_pieces {
 public:
   explicit diff_pieces(std::size_t max_bytes) : max_bytes_(max_bytes) {}

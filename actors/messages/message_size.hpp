@@ -23,6 +23,9 @@ std::size_t memory_of(const Presence& x) {
   return sizeof x + x.topic.size() + x.key.size() + x.meta.bytes().size();
 }
 
+/// Covers the numbers and lengths of a presence: its pid, two refs, and the flags of a change.
+inline constexpr std::size_t fixed_bytes_per_presence = 128;
+
 std::size_t encoded_size(const presence&) noexcept;
 std::size_t encoded_size(const std::vector<presence>&) noexcept;
 std::size_t encoded_size(const diff&) noexcept;

@@ -31,7 +31,6 @@ enum class special : std::uint8_t {
   ask,             ///< Its timeout includes its wait in the mailbox, and an actor replies to it.
   broadcast,       ///< It goes to all actors of its topic.
   ask_all,         ///< It is both of these.
-  joins_updates,   ///< The replies to the updates before it may wait for its own.
   unordered_reply, ///< Its reply never waits for a diff, since the router acts on it.
 };
 
@@ -72,7 +71,7 @@ struct operations {
   static constexpr row_table published{
     row_for<dispatch_msg>        {its_shard,  dispatch, rejected, broadcast},
     row_for<track_msg>           {its_shard,  track,    rejected},
-    row_for<update_msg>          {its_shard,  change,   rejected, joins_updates},
+    row_for<update_msg>          {its_shard,  change,   rejected},
     row_for<untrack_msg>         {its_shard,  change,   rejected},
     row_for<claim_msg>           {its_shard,  track,    rejected},
     row_for<claim_since_msg>     {its_shard,  track,    rejected},
@@ -88,7 +87,7 @@ struct operations {
     row_for<untrack_actor_msg>   {all_shards, query,    rejected},
     // Leases
     row_for<track_lease_msg>     {its_shard,  change,   rejected},
-    row_for<update_lease_msg>    {its_shard,  change,   rejected, joins_updates},
+    row_for<update_lease_msg>    {its_shard,  change,   rejected},
     row_for<untrack_lease_msg>   {its_shard,  change,   rejected},
     row_for<find_lease_msg>      {its_shard,  query,    rejected},
     row_for<renew_msg>           {by_send,    query,    rejected},
@@ -130,6 +129,7 @@ struct operations {
     row_for<struct service_ask>           {by_caller, dispatch, rejected, ask},
     row_for<struct prompt_dispatch>       {by_caller, dispatch, rejected, broadcast},
     row_for<struct await_answers_msg>     {by_caller, query, rejected},
+    row_for<struct snapshot_msg>          {by_caller, query, rejected},
     row_for<struct damage>                {by_caller, query, rejected},
   };
   // clang-format on

@@ -1,6 +1,7 @@
 // The encoding of values in messages to other processes, whole messages as bytes, and messages as text
 // for CAF's log. All lengths are checked; a wrong one makes CAF refuse the message.
 #include "actors/messages/message_size.hpp"
+#include "actors/messages/remote_list.hpp"
 #include "base/enum_names.hpp"
 #include "base/meta_access.hpp"
 #include "base/text.hpp"
@@ -89,13 +90,34 @@ bool packer<meta>::unpack(std::string_view bytes, meta& x) {
 
 namespace {
 
+/// What is written of a presence, whether it is a copy or lies in a snapshot.
+struct presence_fields {
+  explicit presence_fields(const presence& x)
+      : topic(x.topic), key(x.key), meta(x.meta.bytes()), replica(x.who.replica),
+        actor(x.who.actor), ref(x.ref), prev_ref(x.prev_ref) {}
+  explicit presence_fields(presence_view x)
+      : topic(x.topic()), key(x.key()), meta(x.meta().bytes()), replica(x.replica()),
+        actor(x.actor()), ref(x.ref()), prev_ref(x.prev_ref()) {}
+
+  std::size_t room() const noexcept {
+    return topic.size() + key.size() + replica.name.size() + meta.size()
+           + actors::fixed_bytes_per_presence;
+  }
+
+  std::string_view topic, key, meta;
+  const replica_id& replica;
+  std::uint64_t actor;
+  rollcall::ref ref;
+  std::optional<rollcall::ref> prev_ref;
+};
+
 /// Most neighbours in a list have the same incarnation, which is the slowest part to encode.
 class presence_writer {
 public:
-  /// Requires room for `encoded_size(x)` bytes. Returns the end.
-  char* write(char* p, const presence& x) {
-    p = text(text(text(p, x.topic), x.key), x.who.replica.name);
-    p = text(numbered(p, x.who.replica.inc, x.who.actor), x.meta.bytes());
+  /// Requires `x.room()` bytes. Returns the end.
+  char* write(char* p, const presence_fields& x) {
+    p = text(text(text(p, x.topic), x.key), x.replica.name);
+    p = text(numbered(p, x.replica.inc, x.actor), x.meta);
     p = numbered(p, x.ref.inc, x.ref.clock);
     *p++ = x.prev_ref ? 1 : 0;
     return x.prev_ref ? numbered(p, x.prev_ref->inc, x.prev_ref->clock) : p;
@@ -176,7 +198,7 @@ private:
 void put(std::string& out, const presence& x) {
   const auto start = out.size();
   out.resize_and_overwrite(start + actors::encoded_size(x), [&](char* p, std::size_t /*room*/) {
-    return presence_writer{}.write(p + start, x) - p;
+    return presence_writer{}.write(p + start, presence_fields{x}) - p;
   });
 }
 
@@ -242,24 +264,19 @@ bool read(std::string_view bytes, T& x) {
   return in.done();
 }
 
-/// CAF's own function for bytes copies them one by one, unless CAF is fully optimized.
-void append(caf::binary_serializer& sink, const char* first, const char* last) {
-  const auto start = sink.write_pos(), size = static_cast<std::size_t>(last - first);
-  sink.buf().resize(std::max(sink.buf().size(), start + size));
-  std::memcpy(sink.buf().data() + start, first, size);
-  sink.seek(start + size);
-}
-
-/// Writes the count, and each presence with its length, in chunks that stay in the cache.
-[[gnu::flatten]] void write_list(caf::binary_serializer& sink, const std::vector<presence>& all) {
+/// Passes the count, and each presence with its length, to `append` in chunks that stay in the
+/// cache. Stops if that returns false.
+template <class List, class Append>
+[[gnu::flatten]] bool write_chunks(const List& all, Append append) {
   constexpr std::size_t usual_room = 256, most_per_chunk = 64;
   std::vector<char> chunk(crdt::max_varint_bytes + usual_room * std::min(all.size(), most_per_chunk));
   auto* end = crdt::put_varint(chunk.data(), all.size());
   presence_writer out;
-  for (const auto& x : all) {
-    const auto room = crdt::max_varint_bytes + actors::encoded_size(x);
+  for (const auto& one : all) {
+    const presence_fields x{one};
+    const auto room = crdt::max_varint_bytes + x.room();
     if (room > static_cast<std::size_t>(chunk.data() + chunk.size() - end)) {
-      append(sink, chunk.data(), end);
+      if (!append({chunk.data(), end})) return false;
       chunk.resize(std::max(chunk.size(), room));
       end = chunk.data();
     }
@@ -268,7 +285,14 @@ void append(caf::binary_serializer& sink, const char* first, const char* last) {
     if (size >= 0x80) std::memmove(end + crdt::varint_size(size), body, size);
     end = crdt::put_varint(end, size) + size;
   }
-  append(sink, chunk.data(), end);
+  return append({chunk.data(), end});
+}
+
+void write_list(caf::binary_serializer& sink, const std::vector<presence>& all) {
+  write_chunks(all, [&](std::string_view chunk) {
+    append_bytes(sink, chunk);
+    return true;
+  });
 }
 
 [[gnu::flatten]] bool read_list(caf::binary_deserializer& source, std::vector<presence>& all) {
@@ -366,6 +390,17 @@ std::optional<caf::message> message_of_bytes(caf::actor_system& system, std::str
 } // namespace rollcall::compat
 
 namespace rollcall {
+
+std::optional<std::string> actors::serialize_as_reply(caf::actor_system& system,
+                                                      const presence_list& all,
+                                                      std::size_t max_bytes) {
+  auto out = compat::save_message(system, caf::make_message(presences_reply{})).value();
+  out.pop_back(); // The reply ends with the count of its empty list.
+  out.reserve(std::min(max_bytes, out.size() + all.size() * fixed_bytes_per_presence));
+  const bool fits = compat::write_chunks(
+      all, [&](std::string_view chunk) { return out.append(chunk).size() <= max_bytes; });
+  return fits ? std::optional{std::move(out)} : std::nullopt;
+}
 
 #if ROLLCALL_CAF_0
 caf::error inspect(caf::serializer& sink, std::vector<presence>& all) {

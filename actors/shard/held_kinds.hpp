@@ -3,6 +3,7 @@
 
 #include "actors/messages/access.hpp"
 #include "actors/messages/operations.hpp"
+#include "actors/messages/remote_list.hpp"
 #include "actors/shard/held_calls.hpp"
 #include "actors/shard/routing/service_calls.hpp"
 
@@ -19,7 +20,8 @@ constexpr std::optional<held_calls::kind> held_kind_of() {
   using kind = held_calls::kind;
   using detail::one_of;
   constexpr auto row = row_of<Message>;
-  if (one_of<Message, list_msg, get_by_key_msg, count_msg, page_msg, dirty_list_msg, topics_msg>)
+  if (one_of<Message, list_msg, get_by_key_msg, count_msg, page_msg, dirty_list_msg, topics_msg,
+             snapshot_msg>)
     return kind::query;
   if (row.is_ask) return one_of<Message, ask_msg> ? kind::ask : kind::topic_ask;
   if (row.is_message) return kind::dispatch;

@@ -33,10 +33,8 @@ public:
   idle_queries(shard& self, bool has_real_threads)
       : self_(self), has_real_threads_(has_real_threads) {}
 
-  /// The shard must hold the result while it handles messages.
-  std::unique_lock<std::mutex> lock_for_shard() {
-    return has_real_threads_ ? std::unique_lock{mutex_} : std::unique_lock<std::mutex>{};
-  }
+  /// With real threads, the shard must hold the result while it handles messages.
+  std::unique_lock<std::mutex> lock_for_shard() { return std::unique_lock{mutex_}; }
 
   /// These two return false, and change nothing, if the query must take the mailbox.
   bool try_answer(caf::mailbox_element&);

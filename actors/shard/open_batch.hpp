@@ -2,7 +2,6 @@
 // once:
 //
 //   tracks      are published together, and then answered (track_batch.hpp)
-//   updates     are published one by one, and answered together
 //   exits       are untracked in one step, with one diff
 //   dispatches  travel to the other nodes together; the `dispatcher` packs them
 //
@@ -37,9 +36,8 @@ public:
   void add_track(cluster::actions&&, const meta&);
   void add_exit(std::uint64_t actor);
 
-  /// The reply to a track or an update by message joins the batch.
+  /// The reply to a track by message joins the batch.
   void reply(message_caller<track_reply>&, expected<track_reply>&&);
-  void reply(message_caller<update_reply>&, expected<update_reply>&&);
   /// Any other reply ends it, so that readers see a change before its caller hears of it.
   template <class Caller, class Reply>
   void reply(Caller& to, expected<Reply>&& result) {
@@ -48,9 +46,7 @@ public:
   }
 
   void end();
-  /// Updates are published already, so they succeed even if the shard exits.
-  void answer_updates();
-  /// Tracks are not, so they fail then.
+  /// Tracks that are not published yet fail if the shard exits.
   void drop_tracks() { tracks_.clear(); }
 
 private:
@@ -71,8 +67,6 @@ private:
 
   work_kind kind_ = work_kind::query; ///< Only a batch of this kind can be open.
   track_batch tracks_;
-  std::vector<deferred_reply<update_reply>> updates_;
-  cluster::instant last_update_{0};
   std::vector<std::uint64_t> exits_;
 };
 

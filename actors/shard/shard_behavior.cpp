@@ -68,7 +68,6 @@ public:
   /// For a call. As in a GenServer, any call cancels the timeout that `init` has asked for.
   message_scope(shard& self, const message_row& row) : message_scope(self, row.kind) {
     if (row.kind != work_kind::bookkeeping) self.timers_.cancel(timer::init_timeout);
-    if (row.trait != special::joins_updates) self.batch_.answer_updates();
   }
   ~message_scope() noexcept(false) {
     if (std::uncaught_exceptions() == exceptions_) self_.finish(start_);
@@ -152,8 +151,11 @@ shard::behavior_type shard::make_behavior() {
 }
 
 caf::resumable::resume_result shard::resume(compat::executor* others, std::size_t most) {
-  const auto lock = idle_queries_.lock_for_shard();
-  return on_own_threads::resume(others, most);
+  if (!loan_) return on_own_threads::resume(others, most);
+  return loan_->receivers().resume(most, [&](compat::executor* context) {
+    const auto lock = idle_queries_.lock_for_shard();
+    return on_own_threads::resume(context, most);
+  });
 }
 
 void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) {
@@ -171,7 +173,9 @@ void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) 
 compat::enqueued shard::enqueue_as(work_kind kind, caf::mailbox_element_ptr element,
                                    compat::executor* context) {
   shedder_.count_arrival(kind);
-  return on_own_threads::enqueue(std::move(element), context);
+  if (!loan_) return on_own_threads::enqueue(std::move(element), context);
+  const cluster::actor_loan::sending sending{*loan_, *element};
+  return enqueue_for(sending.executor(), std::move(element));
 }
 
 /// Runs in the sender's thread. Responses to numbered requests bypass CAF's list of open

@@ -3,7 +3,6 @@
 #include "actors/callbacks/notices.hpp"
 #include "actors/messages/clock.hpp"
 #include "actors/subscriptions/diff_callback.hpp"
-#include "cluster/runtime/wake_batch.hpp"
 
 #include <utility>
 
@@ -13,8 +12,7 @@ shard_subscribers::shard_subscribers(caf::local_actor& self, const tracker_state
                                      std::uint32_t number, subscription_table& subscriptions,
                                      long_copies& copies, std::function<void()> on_acks,
                                      std::function<void(millis)> serve_paced_by)
-    : self_(self),
-      tracker_(home),
+    : tracker_(home),
       table_(subscriptions),
       feed_(self, number, home.options().limits, subscriptions, copies, std::move(on_acks)),
       followers_(
@@ -24,7 +22,7 @@ shard_subscribers::shard_subscribers(caf::local_actor& self, const tracker_state
             log_slow_subscriber();
           },
           std::move(serve_paced_by)),
-      followers_batch_(self, home.options().limits, feed_, followers_) {}
+      followers_batch_(home.options().limits, feed_, followers_) {}
 
 void shard_subscribers::open(const crdt::presence_table& presences, diff since_restart) {
   feed_.open(presences);
@@ -58,21 +56,18 @@ void shard_subscribers::remove(std::uint64_t subscription) {
 /// The changes of peers do not wait for the followers' batch. The inbox has batched them already,
 /// and a peer's sync or a message in another shard may follow at once.
 void shard_subscribers::send_diff(const shared_diff& changes, bool is_from_peer) {
-  const cluster::wake_batch together{self_};
   feed_.send_diff(changes, tell_time(),
                   [this](auto& group, const auto& part) { followers_.add(group, part); });
   is_from_peer ? followers_batch_.end() : followers_batch_.end_if_full();
 }
 
 void shard_subscribers::stop() {
-  const cluster::wake_batch together{self_};
   feed_.begin_sending(tell_time());
   followers_batch_.end();
   followers_.stop();
 }
 
 void shard_subscribers::serve_paced() {
-  const cluster::wake_batch together{self_};
   feed_.begin_sending(tell_time());
   followers_.serve_paced(steady_now());
 }

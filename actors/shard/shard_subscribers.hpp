@@ -58,7 +58,6 @@ public:
 private:
   void log_slow_subscriber() const;
 
-  caf::local_actor& self_;
   const tracker_state& tracker_;
   subscription_table& table_;
   subscriber_feed feed_;

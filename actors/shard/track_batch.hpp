@@ -9,7 +9,6 @@
 
 #include "actors/shard/callers.hpp"
 #include "cluster/gossip/shard_driver.hpp"
-#include "cluster/runtime/wake_batch.hpp"
 
 #include <cstddef>
 #include <span>
@@ -20,8 +19,7 @@ namespace rollcall::actors {
 
 using cluster::unpublished_step;
 
-/// The reply to a message, while it waits in its shard for the end of a batch.
-template <class Reply>
+/// The reply to a track, while it waits in its shard for the end of the batch.
 struct deferred_reply {
   /// It refers to the shard's own pointer, since all shards would contend for the count of a copy.
   struct reason {
@@ -29,12 +27,12 @@ struct deferred_reply {
     errc operator()() const { return why_unanswered(home->get()); }
   };
 
-  deferred_reply(const message_caller<Reply>& from, Reply result, std::uint64_t actor = 0)
+  deferred_reply(const message_caller<track_reply>& from, track_reply result, std::uint64_t actor)
       : to({from.self, reason{&from.tracker}}), reply(result), caller(actor) {}
   void operator()() { to(reply); }
 
-  pending_reply<to_promise<Reply, reason>> to;
-  Reply reply;
+  pending_reply<to_promise<track_reply, reason>> to;
+  track_reply reply;
   std::uint64_t caller; ///< See `follower_batch::caller`.
 };
 
@@ -54,9 +52,7 @@ public:
     replies_.emplace_back(to, reply, caller);
   }
   /// Lets `publish` take over the replies that must wait for longer.
-  std::vector<deferred_reply<track_reply>> take_replies() noexcept {
-    return std::exchange(replies_, {});
-  }
+  std::vector<deferred_reply> take_replies() noexcept { return std::exchange(replies_, {}); }
 
   bool empty() const noexcept { return steps_.empty(); }
   /// A claim that replaces another one ends the batch, so that a restart cannot lose the news of
@@ -69,10 +65,9 @@ public:
 
   /// Calls `publish(std::span<unpublished_step>)`, then sends the replies and empties the batch.
   template <class Publish>
-  void release(caf::local_actor& shard, Publish publish) {
+  void release(Publish publish) {
     for (std::size_t i = 0; i < steps_.size(); ++i) steps_[i].known = &metas_[i];
     publish(std::span{steps_});
-    const cluster::wake_batch together{shard};
     for (auto& send : replies_) send();
     clear();
   }
@@ -86,7 +81,7 @@ public:
 private:
   std::vector<unpublished_step> steps_;
   std::vector<meta> metas_; ///< Has one element for each step.
-  std::vector<deferred_reply<track_reply>> replies_;
+  std::vector<deferred_reply> replies_;
 };
 
 } // namespace rollcall::actors

@@ -1,7 +1,6 @@
 #include "actors/subscriptions/follower_batch.hpp"
 
 #include "cluster/gossip/gossip.hpp"
-#include "cluster/runtime/wake_batch.hpp"
 
 #include <algorithm>
 
@@ -22,9 +21,9 @@ constexpr std::size_t followers_per_place = 5;
 
 } // namespace
 
-follower_batch::follower_batch(caf::local_actor& self, const limits& limits,
-                               subscriber_feed& sender, follower_feed& followers)
-    : self_(self), limits_(limits), sender_(sender), followers_(followers) {
+follower_batch::follower_batch(const limits& limits, subscriber_feed& sender,
+                               follower_feed& followers)
+    : limits_(limits), sender_(sender), followers_(followers) {
   sender.set_order(*this);
 }
 
@@ -91,7 +90,6 @@ bool follower_batch::must_end(std::chrono::microseconds message_began,
 
 void follower_batch::end() {
   if (!is_open()) return;
-  const cluster::wake_batch together{self_};
   sender_.begin_sending(now_);
   is_direct_ = true;
   followers_.advance_all([this](std::uint64_t actor) {
@@ -111,7 +109,6 @@ void follower_batch::end() {
 }
 
 void follower_batch::end_and_serve() {
-  const cluster::wake_batch together{self_};
   followers_.open_waiting();
   end();
   began_.reset();

@@ -37,7 +37,7 @@ public:
   /// Stands for a thread or an anonymous sender.
   static constexpr std::uint64_t unknown_caller = 0;
 
-  follower_batch(caf::local_actor& self, const limits&, subscriber_feed& sender, follower_feed&);
+  follower_batch(const limits&, subscriber_feed& sender, follower_feed&);
 
   /// The diffs from now on count as sent at this running time.
   void set_time(cluster::instant now) noexcept { now_ = now; }
@@ -72,8 +72,6 @@ public:
       send_message(actor, std::move(deliver), bytes);
     };
   }
-  /// Returns true if later diffs could overtake a reply to the current call that waits elsewhere.
-  bool caller_gets_diffs() const { return followers_.subscriptions().has_actor(caller_); }
 
   // -- the end of the batch
 
@@ -111,7 +109,6 @@ private:
   receiver& hold(std::uint64_t actor, action, std::size_t bytes);
   std::chrono::microseconds time_limit() const noexcept;
 
-  caf::local_actor& self_;
   const limits& limits_;
   subscriber_feed& sender_;
   follower_feed& followers_;

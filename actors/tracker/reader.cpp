@@ -2,9 +2,11 @@
 
 #include "actors/callbacks/notices.hpp"
 #include "actors/messages/pages.hpp"
+#include "actors/messages/remote_list.hpp"
 #include "actors/node/node_keeper.hpp"
 #include "actors/subscriptions/exit_watch.hpp"
 #include "actors/tracker/router.hpp"
+#include "actors/tracker/shard_call.hpp"
 #include "cluster/runtime/end_reason.hpp"
 
 #include <string>
@@ -33,14 +35,12 @@ std::size_t encoded_size_of_reply(const caf::message& reply) {
   });
 }
 
-caf::error reply_too_large(const caf::message& reply) {
-  const bool is_page = consists_of<page_reply>(reply);
-  return make_error(
-      errc::too_large,
-      std::string{is_page ? "the presences of one key exceed" : "the reply exceeds"}
-          + " max_message_bytes of the cluster link, or half of its max_write_queue: "
-          + (consists_of<presences_reply>(reply) ? "read the topic with page_msg, " : "")
-          + "subscribe to the topic instead, or raise the limit");
+caf::error reply_too_large(bool is_page, bool is_list) {
+  return make_error(errc::too_large,
+                    std::string{is_page ? "the presences of one key exceed" : "the reply exceeds"}
+                        + " max_message_bytes of the cluster link, or half of its max_write_queue: "
+                        + (is_list ? "read the topic with page_msg, " : "")
+                        + "subscribe to the topic instead, or raise the limit");
 }
 
 caf::error too_many_queries() {
@@ -152,6 +152,8 @@ void reader::receive(caf::mailbox_element_ptr owned, bool may_write) {
   const requester from{element.sender, element.mid};
   auto& content = element.content();
   const bool local = from.sender && from.sender->node() == node();
+  if (consists_of<list_msg>(content) && from.id.is_request() && link_limit_of(from.sender))
+    return ask_for_snapshot(from, content.get_as<list_msg>(0).topic);
   if (is_query(element)) return ask_tracker({from}, compat::take_content(element));
   if (consists_of<subscribe_msg>(content)) return subscribe(from, content.get_as<subscribe_msg>(0));
   if (consists_of<unsubscribe_msg>(content))
@@ -178,7 +180,13 @@ void reader::respond_in_turn(const requester& to, caf::message content) {
   if (!limit || !to.id.is_request()) return respond(to, std::move(content));
   if (consists_of<page_reply>(content)) shorten(content.get_mutable_as<page_reply>(0), *limit);
   const auto bytes = encoded_size_of_reply(content);
-  if (bytes > *limit) return reject(to, reply_too_large(content));
+  if (bytes > *limit)
+    return reject(to, reply_too_large(consists_of<page_reply>(content),
+                                      consists_of<presences_reply>(content)));
+  respond_over_link(to, std::move(content), bytes);
+}
+
+void reader::respond_over_link(const requester& to, caf::message content, std::size_t bytes) {
   const auto send = [self = caf::strong_actor_ptr{ctrl()}, to](caf::message response) {
     enqueue_at(self, to.sender, to.id.response_id(), std::move(response));
   };
@@ -206,6 +214,36 @@ void reader::ask_tracker(query open, caf::message content) {
   queries_.emplace(++last_request_, std::move(open));
   compat::numbered_request(this, caf::actor_cast<caf::strong_actor_ptr>(tracker), last_request_,
                            std::move(content));
+}
+
+void reader::ask_for_snapshot(const requester& from, const std::string& topic) {
+  const auto shards = home_.lock();
+  if (!shards) return reject(from, make_error(errc::shutting_down));
+  if (const auto why = shards->ended(); why != errc::none) return reject(from, make_error(why));
+  if (queries_.size() >= max_open_queries) return reject(from, too_many_queries());
+  queries_.emplace(++last_request_, query{from});
+  const auto result = std::make_shared<call_result<presence_list>>(
+      [me = address(), number = last_request_](expected<presence_list> list) {
+        run_in<reader>(me, [number, list = std::move(list)](reader& self) {
+          self.take_snapshot(number, list);
+        });
+      });
+  send_after_start(*shards, shards->shard_of(topic),
+                   make_shard_call({.sender = id()}, snapshot_msg{topic, id()}, result));
+}
+
+void reader::take_snapshot(std::uint64_t number, const expected<presence_list>& list) {
+  const auto entry = queries_.extract(number);
+  if (entry.empty()) return;
+  const auto& to = entry.mapped().from;
+  if (const auto shards = home_.lock(); !list)
+    return reject(to, shards ? shards->explain(list).error() : list.error());
+  const auto limit = link_limit_of(to.sender);
+  if (!limit) return respond(to, caf::make_message(presences_reply{list->to_vector()}));
+  auto bytes = serialize_as_reply(home_system(), *list, *limit);
+  if (!bytes) return reject(to, reply_too_large(/*is_page=*/false, /*is_list=*/true));
+  const auto size = bytes->size();
+  respond_over_link(to, caf::make_message(cluster::serialized_message{std::move(*bytes)}), size);
 }
 
 void reader::take_response(std::uint64_t number, caf::message content) {

@@ -1,4 +1,5 @@
 // The actor behind a `reader_actor`: it passes queries on to its tracker and rejects all else.
+// A list for a cluster link it encodes itself (remote_list.hpp).
 //
 // It also serves every subscriber in another process. It subscribes in that actor's place, passes
 // states and diffs on, and answers the shard when the subscriber has answered. So the credit is the
@@ -92,8 +93,11 @@ private:
   void receive(caf::mailbox_element_ptr, bool may_write);
   void respond(const requester&, caf::message);
   void respond_in_turn(const requester&, caf::message);
+  void respond_over_link(const requester&, caf::message, std::size_t bytes);
   void reject(const requester&, caf::error);
   void ask_tracker(query, caf::message);
+  void ask_for_snapshot(const requester&, const std::string& topic);
+  void take_snapshot(std::uint64_t number, const expected<presence_list>&);
   void take_response(std::uint64_t number, caf::message);
   std::optional<std::size_t> link_limit_of(const caf::strong_actor_ptr&) const;
   /// Requires a tracker with a node. Returns null if one of them has stopped.

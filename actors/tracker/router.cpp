@@ -255,12 +255,14 @@ struct to_sender {
   void deliver(expected<Reply>&& reply) {
     const auto open = std::move(*this); // Copies of the reply must not keep the sender.
     hold_handles(reply);
+    caf::message response;
     if (!reply)
-      compat::respond(open.from, *open.request, caf::make_message(std::move(reply.error())));
-    else if constexpr (std::is_void_v<Reply>)
-      compat::respond(open.from, *open.request, {});
-    else
-      compat::respond(open.from, *open.request, caf::make_message(std::move(*reply)));
+      response = caf::make_message(std::move(reply.error()));
+    else if constexpr (!std::is_void_v<Reply>)
+      response = caf::make_message(std::move(*reply));
+    auto* const context =
+        open.sender ? cluster::wake_batch::present(*open.sender->home_system) : nullptr;
+    compat::respond(open.from, *open.request, std::move(response), context);
   }
   void fail() { deliver(make_error(errc::shutting_down)); }
 };

@@ -252,7 +252,9 @@ expected<void> tracker::submit(Message x, std::function<void(expected<Reply>)> d
   auto result = begin_async<Reply>(home_.get(), std::move(done), may_block);
   if (!result) return std::move(result.error());
   route_call(*home_, x, *result);
-  if (!may_block) watch_handler(*home_, *result);
+  if (may_block) return {};
+  watch_handler(*home_, *result);
+  cluster::actor_loan::give_back(); // The caller may wait for the future.
   return {};
 }
 

@@ -273,6 +273,11 @@ void queries(site& at) {
   operation(at, "resolve",
             [&](caller& c, auto send) { send(resolve_msg{{at.pids[c.any_member()]}}); },
             {[&](caller& c) { read(lobby.resolve(at.pids[c.any_member()])); }});
+  at.measure("is_reachable", "function", [&](row& all) {
+    all.in_threads([&](caller& c) {
+      if (!lobby.is_reachable(at.pids[c.any_member()])) fail("a presence is out of reach");
+    });
+  });
   operation(at, "sync", [](caller& /*any*/, auto send) { send(sync_msg{}); },
             {[&](caller& /*any*/) { read(lobby.sync()); }});
   const auto subscribe = [&](caller& c) {
@@ -331,6 +336,21 @@ void changes(site& at) {
              .http = text("PUT /api/leases/LEASE {}")});
 }
 
+void services(site& at) {
+  const auto number = [](caller& /*any*/, auto send) { send(std::int32_t{1}); };
+  const auto measure = [&](std::string_view name, const auto& make_handle) {
+    caf::actor handle;
+    at.measure(name, "message", [&](row& all) {
+      handle = make_handle(service<caf::actor>{topic_of(all.size)});
+      in_actors(at.system, handle, number)(all);
+    });
+  };
+  measure("any", [&](const auto& workers) { return workers.any(at.lobby); });
+  measure("nearest", [&](const auto& workers) { return workers.nearest(at.lobby); });
+  measure("by_key", [&](const auto& workers) { return workers.by_key(at.lobby, at.keys[0]); });
+  measure("sticky", [&](const auto& workers) { return workers.sticky(at.lobby, "order:7"); });
+}
+
 void messages(site& at) {
   const auto& lobby = at.lobby;
   const auto key = [&](const caller& c) { return at.keys[c.any_member()]; };
@@ -360,7 +380,7 @@ int main(int argc, char** argv) {
     fail("usage: rollcall_call_bench MILLISECONDS_PER_ROW REGEX_OF_ROWS [PATH_OF_ROLLCALL]");
   try {
     site at{millis{std::stoi(argv[1])}, argv[2], argv[3]};
-    for (const auto& part : {plain_requests, queries, changes, messages}) part(at);
+    for (const auto& part : {plain_requests, queries, changes, services, messages}) part(at);
     at.cli.reset();
     std::_Exit(0);
   } catch (const std::exception& failure) {

@@ -1,6 +1,7 @@
 #include "cluster/caf/guarded_broker.hpp"
 
 #include "cluster/caf/link_scribe.hpp"
+#include "cluster/caf/messages.hpp"
 #include "cluster/caf/write_queue.hpp"
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/library_turn.hpp"
@@ -69,6 +70,19 @@ std::optional<inspect_failure> convert_payload(Inspector& inspector,
 #else
   return convert(inspector, content);
 #endif
+}
+
+/// The same for a direct message, which its sender may have serialized already.
+std::optional<inspect_failure> write_payload(caf::binary_serializer& sink,
+                                             const caf::message& content) {
+  const std::vector<caf::strong_actor_ptr> no_stages;
+  if (!content.match_elements<serialized_message>())
+    return convert_payload(sink, no_stages, content);
+#if ROLLCALL_CAF_0
+  static_cast<void>(convert(sink, no_stages));
+#endif
+  compat::append_bytes(sink, content.get_as<serialized_message>(0).bytes);
+  return std::nullopt;
 }
 
 /// Returns what CAF's inspectors need to convert actor handles.
@@ -196,6 +210,9 @@ void guarded_broker::write_message(const caf::strong_actor_ptr& from,
         *connection,
         {basp::message_type::direct_message, 0, 0, id.integer_value(), from_id, to->id()}, content,
         is_paced);
+  } else if (content.match_elements<serialized_message>()) { // CAF can route only a real message.
+    auto real = compat::load_message(system(), content.get_as<serialized_message>(0).bytes);
+    if (real) to->get()->enqueue(compat::make_element(from, id, std::move(*real)), nullptr);
   } else { // These are rare, so they can be serialized twice.
     bytes payload;
     caf::binary_serializer sink{context_for_inspectors(*this), payload};
@@ -238,17 +255,16 @@ caf::error guarded_broker::append_message(caf::io::connection_handle connection,
                                           const caf::message& content, bool is_paced) {
   auto& buffer = get_buffer(connection);
   const auto start = buffer.size();
-  const stage_list no_stages;
   std::optional<inspect_failure> failed;
 #if ROLLCALL_CAF_0
   auto payload = caf::make_callback([&](caf::serializer& sink) {
-    failed = convert_payload(sink, no_stages, content);
+    failed = write_payload(dynamic_cast<caf::binary_serializer&>(sink), content);
     return caf::error{};
   });
   basp::instance::write(context(), buffer, head, &payload);
 #else
   auto payload = caf::make_callback([&](caf::binary_serializer& sink) {
-    failed = convert_payload(sink, no_stages, content);
+    failed = write_payload(sink, content);
     return !failed;
   });
   basp::instance::write(system(), context(), buffer, head, &payload);

@@ -223,6 +223,11 @@ struct endpoint_listens {
   std::string advertise;
 };
 
+/// Reader -> broker, through a proxy: the link carries these bytes in place of this message.
+struct serialized_message {
+  std::string bytes; ///< As `compat::save_message` returns them.
+};
+
 template <class Inspector, class T>
 requires compat::is_local_message<T>::value auto inspect(Inspector& f, T&) {
   return compat::refuse_travel(f);
@@ -255,6 +260,7 @@ ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::resolved)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::summon_node)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::shard_behind)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::bytes_arriving)
+ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::serialized_message)
 
 CAF_BEGIN_TYPE_ID_BLOCK(rollcall_cluster, ROLLCALL_FIRST_TYPE_ID)
 
@@ -283,5 +289,6 @@ CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::dispatches_received))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::summon_node))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::shard_behind))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::bytes_arriving))
+CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::serialized_message))
 
 CAF_END_TYPE_ID_BLOCK(rollcall_cluster)

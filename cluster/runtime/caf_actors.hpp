@@ -286,7 +286,9 @@ inline caf::mailbox_element_ptr take_over(caf::mailbox_element& x, caf::message 
 }
 
 /// Does what CAF does with the result of a handler for that element. Any thread may call it.
-inline void respond(caf::strong_actor_ptr self, caf::mailbox_element& x, caf::message result) {
+/// `context` schedules the sender, in place of its actor system.
+inline void respond(caf::strong_actor_ptr self, caf::mailbox_element& x, caf::message result,
+                    executor* context = nullptr) {
 #if ROLLCALL_CAF_0
   if (!x.stages.empty()) { // of a composed actor
     const auto next = std::move(x.stages.back());
@@ -296,7 +298,7 @@ inline void respond(caf::strong_actor_ptr self, caf::mailbox_element& x, caf::me
 #endif
   if (x.sender && !x.mid.is_answered() && (x.mid.is_request() || !result.empty()))
     x.sender->get()->enqueue(make_element(std::move(self), x.mid.response_id(), std::move(result)),
-                             nullptr);
+                             context);
 }
 
 /// Requires a number below `numbered`.

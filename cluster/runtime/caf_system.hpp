@@ -288,6 +288,14 @@ std::string bytes_of(caf::actor_system& system, Ts... xs) {
 #endif
 }
 
+/// CAF's own function for bytes copies them one by one, unless CAF is fully optimized.
+inline void append_bytes(caf::binary_serializer& sink, std::string_view bytes) {
+  const auto start = sink.write_pos();
+  if (sink.buf().size() < start + bytes.size()) sink.buf().resize(start + bytes.size());
+  std::memcpy(sink.buf().data() + start, bytes.data(), bytes.size());
+  sink.seek(start + bytes.size());
+}
+
 inline std::optional<std::string> save_message(caf::actor_system& system, const caf::message& x) {
   constexpr std::size_t usual_bytes = 256; // An empty buffer would grow several times.
 #if ROLLCALL_CAF_0

@@ -1,6 +1,12 @@
 #include "cluster/runtime/caf_workers.hpp"
 
+#include "cluster/runtime/scheduler_job.hpp"
+
 #include <caf/thread_hook.hpp>
+#if ROLLCALL_CAF_0
+#  include <caf/policy/work_stealing.hpp>
+#  include <caf/scheduler/coordinator.hpp>
+#endif
 
 #include <chrono>
 
@@ -13,7 +19,18 @@ void compat::prefer_quick_workers(caf::actor_system_config& cfg) {
   cfg.set("scheduler.policy", caf::atom("sharing"));
 }
 
+// Workers that share a queue add each job at its end.
+void compat::execute_last(executor& worker, caf::resumable* job) {
+  using thief = caf::scheduler::worker<caf::policy::work_stealing>;
+  if (auto* const own_queue = dynamic_cast<thief*>(&worker))
+    own_queue->external_enqueue(job);
+  else
+    worker.exec_later(job);
+}
+
 #else
+
+void compat::execute_last(executor& worker, caf::resumable* job) { worker.schedule(job); }
 
 // By default, a worker polls 600 times after each job, and tries to steal at only 110 of these
 // polls. The others are useless, since a job in its own queue wakes it. So here each poll tries to

@@ -1,6 +1,7 @@
 #include "cluster/runtime/own_threads.hpp"
 
 #include "base/platform.hpp"
+#include "cluster/runtime/actor_loan.hpp"
 #include "cluster/runtime/exit_barrier.hpp"
 #include "cluster/runtime/simulator.hpp"
 #include "cluster/runtime/timer_queue.hpp"
@@ -295,18 +296,42 @@ void own_threads::execute(caf::resumable* x) {
   wake_one(std::move(lock));
 }
 
+/// The guest counts as an actor, so the actor system cannot end under it.
+void own_threads::run_as_guest(caf::resumable* x, std::chrono::steady_clock::time_point end) {
+  std::unique_lock lock{mutex_};
+  if (guests_ != 0 && guests_ + 1 >= caf_workers_) {
+    lock.unlock();
+    return execute(x);
+  }
+  ++guests_;
+  ++actors_;
+  lock.unlock();
+  compat::present_thread here{system_};
+  bool done = run_messages(here, x, 1);
+  while (!done && std::chrono::steady_clock::now() < end) done = run_messages(here, x, 1);
+  if (!done) execute(x);
+  --guests_;
+  leave(false);
+}
+
 void own_threads::may_block() {
+  wake_batch::begin_blocking();
+  actor_loan::give_back();
   if (exit_delay != nullptr) exit_delay->reset();
   auto& here = present::get();
   auto* const threads = std::exchange(here.threads, nullptr);
   if (std::exchange(here.owes, false)) threads->wake_one(std::unique_lock{threads->mutex_});
 }
 
-own_threads::blocking_section::blocking_section() : threads_(present::get().threads) {
+own_threads::blocking_section::blocking_section()
+    : threads_(present::get().threads), was_unwatched_(wake_batch::begin_blocking()) {
   may_block();
 }
 
-own_threads::blocking_section::~blocking_section() { present::get().threads = threads_; }
+own_threads::blocking_section::~blocking_section() {
+  present::get().threads = threads_;
+  if (was_unwatched_) wake_batch::end_blocking();
+}
 
 /// Wakes the thread that slept last, whose caches and heap the actor has probably just used.
 /// Signals after it has unlocked, so that this thread does not run into the lock.

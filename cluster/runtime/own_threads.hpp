@@ -7,6 +7,8 @@
 // actors called at once as there are workers, all would wait for each other. The
 // application may also keep its workers busy for long, and our links must not suffer.
 //
+// A worker may still run an idle shard in their place, but nothing depends on it (actor_loan.hpp).
+//
 // Each actor system has its own threads, since a handler of one may wait for another. They
 // begin with the first of our actors and end with the last. They are hidden from CAF's count of
 // running actors, and so are our actors unless the program has to stop them (`placement::enter`).
@@ -20,6 +22,7 @@
 #include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/library_turn.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
@@ -62,10 +65,14 @@ public:
   /// threads.
   std::shared_ptr<timer_queue> timers() const;
   void execute(caf::resumable*) override;
+  /// Executes the actor in this thread, which is a worker of CAF's scheduler, until it is idle or
+  /// that time has passed. Our threads get the rest, or all of it if all other workers are guests.
+  void run_as_guest(caf::resumable*, std::chrono::steady_clock::time_point end);
   /// An urgent actor precedes all others, and one thread is kept free of those.
   void set_urgent(const caf::resumable*, bool);
   /// Call it in a handler before code that may take long, or wait for other actors, such as that of
   /// users. Else the actor that this handler has sent a message may have to wait for its end.
+  /// In a worker of CAF's scheduler, it gives back a borrowed shard.
   static void may_block();
   /// The same for a part of a handler, after which a message again needs no other thread. Do not
   /// use it for a function that the current message owns, because its destructor runs later.
@@ -78,6 +85,7 @@ public:
 
   private:
     own_threads* threads_;
+    bool was_unwatched_;
   };
 
 private:
@@ -103,6 +111,7 @@ private:
   std::vector<std::shared_ptr<sleeper>> sleepers_; ///< The threads without work, latest last.
   std::size_t actors_ = 0, threads_ = 0, awaited_ = 0;
   std::size_t occupied_ = 0; ///< The threads that execute an actor which is not urgent.
+  std::atomic<std::size_t> guests_{0};
   std::shared_ptr<timer_queue> timers_;
   std::size_t timer_threads_ = 0; ///< That of a closed queue may still be ending.
   std::condition_variable unused_;
@@ -157,9 +166,7 @@ public:
 
   using Base::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr x, compat::executor* caller) override {
-    if (rejects_blocking_sender(*x) || library_turn::bounces(*this, *x))
-      return compat::enqueued(false);
-    return Base::enqueue(std::move(x), placement_.executor(caller));
+    return enqueue_for(placement_.executor(caller), std::move(x));
   }
   void launch(compat::executor* caller, bool lazy, bool) override {
     const bool hide = placement_.enter(false);
@@ -168,6 +175,11 @@ public:
   }
 
 protected:
+  compat::enqueued enqueue_for(compat::executor* executor, caf::mailbox_element_ptr x) {
+    if (rejects_blocking_sender(*x) || library_turn::bounces(*this, *x))
+      return compat::enqueued(false);
+    return Base::enqueue(std::move(x), executor);
+  }
   void on_cleanup(const caf::error& why) override {
     library_turn::hold_unread_senders(*this);
     Base::on_cleanup(why);

@@ -29,4 +29,7 @@ inline void execute_next(executor& worker, caf::resumable* job) {
 #endif
 }
 
+/// The same, but behind the worker's other jobs.
+void execute_last(executor& worker, caf::resumable* job);
+
 } // namespace rollcall::compat

@@ -75,6 +75,10 @@ bool timer_queue::add_message(clock::duration delay, const caf::actor& receiver,
   return add(messages_, delay, {receiver, content}).has_value();
 }
 
+bool timer_queue::add_call(clock::duration delay, std::function<void()> call) {
+  return add(calls_, delay, {std::move(call)}).has_value();
+}
+
 std::optional<timer_queue::timer_id> timer_queue::add_timeout(clock::duration delay,
                                                               caf::weak_actor_ptr sender,
                                                               caf::message_id response) {
@@ -118,20 +122,22 @@ void timer_queue::serve() {
     process_clock::now();
     const auto now = clock::now();
     fewest_messages_ = std::min(fewest_messages_, messages_.size());
-    if (first_deadline(messages_) <= now) {
+    if (first_deadline(calls_) <= now) {
+      fire_first(calls_, lock);
+    } else if (first_deadline(messages_) <= now) {
       fire_first(messages_, lock);
     } else if (messages_.size() >= 2 * fewest_messages_ + min_growth) {
       drop_messages_to_exited(lock);
     } else if (first_deadline(timeouts_) <= now) {
       fire_first(timeouts_, lock);
     } else {
-      const auto next = std::min(
-          {first_deadline(messages_), first_deadline(timeouts_), now + running_clock::tick});
+      const auto next = std::min({first_deadline(calls_), first_deadline(messages_),
+                                  first_deadline(timeouts_), now + running_clock::tick});
       sleeps_until_ = next;
       changed_.wait_until(lock, next);
     }
   }
-  const auto dropped = std::exchange(messages_, {});
+  const auto dropped = std::pair{std::exchange(calls_, {}), std::exchange(messages_, {})};
   while (!timeouts_.empty()) {
     const library_turn turn;
     const auto first = timeouts_.extract(timeouts_.begin());

@@ -26,12 +26,14 @@ public:
   using timer_id = std::pair<clock::time_point, std::uint64_t>;
 
   void close();
-  /// Fires the timers until the queue is closed. It then drops the remaining messages, and leaves
-  /// the remaining timeouts to CAF's clock. Meanwhile, it is a ticker of the `process_clock`.
+  /// Fires the timers until the queue is closed. It then drops the remaining calls and messages,
+  /// and leaves the timeouts to CAF's clock. Meanwhile, it is a ticker of the `process_clock`.
   void serve();
 
   /// Returns false if the queue is closed.
   bool add_message(clock::duration delay, const caf::actor& receiver, const caf::message&);
+  /// The same for a function, which must not block. It precedes all messages that are due.
+  bool add_call(clock::duration delay, std::function<void()>);
   /// Responds to the request with `request_timeout`. Returns nothing if the queue is closed.
   std::optional<timer_id> add_timeout(clock::duration delay, caf::weak_actor_ptr sender,
                                       caf::message_id response);
@@ -42,6 +44,9 @@ private:
     caf::actor receiver;
     caf::message content;
     void fire();
+  };
+  struct delayed_call {
+    std::function<void()> fire;
   };
   struct request_timeout {
     caf::weak_actor_ptr sender;
@@ -62,6 +67,7 @@ private:
 
   std::mutex mutex_;
   std::condition_variable changed_;
+  std::map<timer_id, delayed_call> calls_;
   std::map<timer_id, delayed_message> messages_;
   std::map<timer_id, request_timeout> timeouts_; ///< However many are due, messages go first.
   std::map<timer_id, std::function<void()>> cancel_in_caf_;

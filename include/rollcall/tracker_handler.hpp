@@ -16,7 +16,8 @@
 // Threads: all functions of a handler run in its shard, one at a time, but not always on
 // the same thread. They may read the tracker, and then see the diff that they are called
 // with; they may send messages. Blocking calls of rollcall return `would_deadlock` inside
-// them. They should not block in any other way: their shard waits for them.
+// them. They should not block in any other way: their shard waits for them, and so may one
+// worker of CAF's scheduler.
 //
 // Errors: an exception is caught and reported as `handler_failed` (tracker_event). No
 // presence is lost, and later calls come as usual.

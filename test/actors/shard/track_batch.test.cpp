@@ -21,7 +21,7 @@ TEST_CASE("a batch of tracks is published at once, and answered afterwards or no
           if (fails)
             batch->clear();
           else
-            batch->release(*self, [&](std::span<rollcall::actors::unpublished_step> steps) {
+            batch->release([&](std::span<rollcall::actors::unpublished_step> steps) {
               events.add(std::to_string(steps.size()) + " up to " + steps.back().known->to_json());
             });
           return later;

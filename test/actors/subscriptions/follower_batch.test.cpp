@@ -67,7 +67,7 @@ struct followed_room {
   rollcall::actors::long_copies copies;
   rollcall::actors::subscriber_feed feed{*shard.ptr(), 0, limits, subscriptions, copies, [] {}};
   rollcall::actors::follower_feed followers{feed, limits, subscriptions, copies, [](auto) {}};
-  rollcall::actors::follower_batch batch{*shard.ptr(), limits, feed, followers};
+  rollcall::actors::follower_batch batch{limits, feed, followers};
 };
 
 } // namespace

@@ -4,6 +4,7 @@
 //
 //     test_application_code "[long]"    # runs many more seeds; --rng-seed N chooses the first one
 #include "cluster/runtime/caf_system.hpp"
+#include "cluster/runtime/library_turn.hpp"
 #include "rollcall/flow.hpp"
 #include "test/support/sample.hpp"
 #include "test/system/application_code/scene.hpp"
@@ -24,6 +25,7 @@ std::string forbidden_thread() {
   std::array<char, 16> buffer{};
   ::pthread_getname_np(::pthread_self(), buffer.data(), buffer.size());
   const std::string name = buffer.data();
+  if (may_destroy && cluster::library_turn::current() != nullptr) return "a borrowed shard";
   return may_destroy || name == "caf.clock" ? "" : name;
 }
 

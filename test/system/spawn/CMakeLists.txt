@@ -12,7 +12,8 @@ endfunction()
 rollcall_spawn_test(caf_main)
 set_tests_properties(spawn_caf_main PROPERTIES PASS_REGULAR_EXPRESSION "ada has joined.*ada has left")
 rollcall_spawn_test(stop_at_exit)
-set_tests_properties(spawn_stop_at_exit PROPERTIES ENVIRONMENT
+add_test(NAME spawn_stop_at_exit_of_actor COMMAND spawn_stop_at_exit actor)
+set_tests_properties(spawn_stop_at_exit spawn_stop_at_exit_of_actor PROPERTIES ENVIRONMENT
                      "MALLOC_PERTURB_=165;GLIBC_TUNABLES=glibc.malloc.tcache_count=0")
 rollcall_spawn_test(failed_start)
 set_tests_properties(spawn_failed_start PROPERTIES PASS_REGULAR_EXPRESSION "bad_option.*pool_size.*tracker_failed")

@@ -39,10 +39,12 @@ public:
   using Base::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr element, compat::executor* context) override {
     if (element->mid.is_response()) on_response();
+    if (element->mid.is_request() && on_request) on_request();
     return Base::enqueue(std::move(element), context);
   }
 
   std::function<void()> on_response; ///< Set it before the first request.
+  std::function<void()> on_request;  ///< The same for the requests that it gets.
 };
 
 /// No heartbeat disturbs such a shard.
