@@ -118,7 +118,9 @@ endfunction()
 # release build does not optimise it.
 function(rollcall_light target)
   rollcall_unoptimized(${target})
-  target_precompile_headers(${target} REUSE_FROM rollcall_header)
+  if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS) # CMake would warn for each target.
+    target_precompile_headers(${target} REUSE_FROM rollcall_header)
+  endif()
 endfunction()
 
 # rollcall_link_quickly(): the linker gold, where it works, links the programs of this folder, in half
