@@ -76,14 +76,15 @@ if(NOT ROLLCALL_SANITIZE)
   if(CMAKE_BUILD_TYPE STREQUAL "Release")
     # If a known seed fails, a change broke it. New seeds differ in each run, to find unknown errors.
     add_test(NAME simulation_known_seeds_1 COMMAND rollcall_sim --seeds 7000 --from 120000000)
-    add_test(NAME simulation_known_seeds_2 COMMAND rollcall_sim --seeds 7000 --from 120007000)
+    add_test(NAME simulation_known_seeds_2 CONFIGURATIONS all
+             COMMAND rollcall_sim --seeds 7000 --from 120007000)
     add_test(NAME simulation_new_seeds CONFIGURATIONS all
              COMMAND sh -c [[exec "$0" --seeds 3000 --from "$(date +%s)000000"]] $<TARGET_FILE:rollcall_sim>)
   endif()
 endif()
 if(TARGET rollcall_canaries)
   # It runs one thread per core.
-  add_test(NAME canaries COMMAND rollcall_sim --canaries)
+  add_test(NAME canaries CONFIGURATIONS all COMMAND rollcall_sim --canaries)
   set_tests_properties(canaries PROPERTIES LABELS canaries TIMEOUT 600 PROCESSORS 2)
 endif()
 add_subdirectory(system/exhaustive)
@@ -101,6 +102,10 @@ if(ROLLCALL_WITH_CAF)
   rollcall_test(idle_queries ACTORS FOLDERS actors/shard/idle LIBS rollcall_virtual rollcall_relay)
   set_tests_properties(idle_queries PROPERTIES LABELS threads)
   add_dependencies(thread_tests test_idle_queries)
+  if(ROLLCALL_SANITIZE STREQUAL "thread") # actors/schedules/CMakeLists.txt has the reason.
+    set_tests_properties(idle_queries PROPERTIES ENVIRONMENT_MODIFICATION
+                         TSAN_OPTIONS=string_append::suppress_equal_addresses=0)
+  endif()
   if(ROLLCALL_SANITIZE MATCHES undefined AND CAF_VERSION VERSION_LESS 1)
     # CAF 0.17 binds a reference to null when these two spawn a function without arguments.
     target_compile_options(test_idle_queries PRIVATE -fno-sanitize=null)

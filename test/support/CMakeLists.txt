@@ -42,6 +42,8 @@ endfunction()
 
 # Builds all tests with the label pure, and nothing else.
 add_custom_target(pure_tests)
+# The same for the label decoders: the fuzz targets of pure code.
+add_custom_target(decoder_tests)
 
 # Tells script/retest which program has the tests of a directory.
 file(WRITE ${PROJECT_BINARY_DIR}/test/programs.txt "")
@@ -128,7 +130,8 @@ function(rollcall_fuzz target program)
   endif()
   set_tests_properties(fuzz_${target} PROPERTIES TIMEOUT 1800 LABELS fuzz)
   if(arg_PURE)
-    set_tests_properties(fuzz_${target} PROPERTIES LABELS "fuzz;pure")
+    set_tests_properties(fuzz_${target} PROPERTIES LABELS "fuzz;pure;decoders")
     add_dependencies(pure_tests ${program})
+    add_dependencies(decoder_tests ${program})
   endif()
 endfunction()

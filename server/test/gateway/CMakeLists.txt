@@ -53,7 +53,7 @@ set_tests_properties(gateway_exit PROPERTIES LABELS gateway TIMEOUT 300)
 add_test(NAME gateway_sim COMMAND rollcall_gateway_sim --seeds 1000)
 add_test(NAME gateway_sim_bans COMMAND rollcall_gateway_sim --bans --seeds 1000)
 add_test(NAME gateway_sim_tokens COMMAND rollcall_gateway_sim --tokens --seeds 500)
-add_test(NAME gateway_sim_canaries COMMAND rollcall_gateway_sim --canaries --seeds 2000)
+add_test(NAME gateway_sim_canaries CONFIGURATIONS all COMMAND rollcall_gateway_sim --canaries --seeds 2000)
 set_tests_properties(gateway_sim PROPERTIES LABELS "gateway;compute" TIMEOUT 600)
 set_tests_properties(gateway_sim_bans gateway_sim_tokens gateway_sim_canaries
                      PROPERTIES LABELS "gateway;extended;compute" TIMEOUT 600)
