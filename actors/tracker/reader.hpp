@@ -1,5 +1,5 @@
 // The actor behind a `reader_actor`: it passes queries on to its tracker and rejects all else.
-// A list for a cluster link it encodes itself (remote_list.hpp).
+// If a list must cross a cluster link, the reader encodes it itself (remote_list.hpp).
 //
 // It also serves every subscriber in another process. It subscribes in that actor's place, passes
 // states and diffs on, and answers the shard when the subscriber has answered. So the credit is the

@@ -10,7 +10,7 @@ namespace {
 
 /// This many messages take about as long as waking a thread, which then works beside their sender.
 constexpr unsigned max_lent_messages = 8;
-/// An actor may wait as long for the turn of another one. The ticks cost under 1% of a core.
+/// An actor may wait as long for the turn of another one.
 constexpr std::chrono::milliseconds watch_period{2};
 
 } // namespace
@@ -19,7 +19,7 @@ constexpr std::chrono::milliseconds watch_period{2};
 class actor_loan::job final : public scheduler_job {
 public:
   static job& of_this_worker() {
-    // If an actor calls `exit`, this ends before the program's handlers, which may call rollcall.
+    // If an actor calls `exit`, this is destroyed before `atexit` handlers may call rollcall.
     thread_local const struct owner {
       caf::intrusive_ptr<job> mine = caf::make_counted<job>();
       ~owner() { wake_batch::forget_worker(); }
