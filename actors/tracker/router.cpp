@@ -94,6 +94,9 @@ void tracker_request::route(const Message& message, const reply_to<Reply>& reply
 
 /// A group of syncs waits for its turn in one shard, so it grows with the tracker's backlog.
 void tracker_request::send(const sync_msg& request, const reply_to<sync_reply>& reply) const {
+  // This prevents a loan, which would save no wake-up, since the shard asks the endpoint next.
+  std::optional<cluster::library_turn> turn;
+  if (home_->node() && cluster::library_turn::current() == nullptr) turn.emplace();
   auto& groups = home_->shards().syncs();
   const auto group = groups.join(request, reply, steady_now());
   if (!group) return;

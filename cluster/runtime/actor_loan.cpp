@@ -53,10 +53,11 @@ actor_loan::actor_loan(caf::actor_system& system)
 
 // -- the sender -------------------------------------------------------------------------
 
-// A blocking actor may wait for its reply in a way that rollcall does not see.
+// A handler may wait for an actor, so it must not get the only worker. A blocking actor may wait
+// for its reply in a way that rollcall does not see.
 actor_loan::sending::sending(actor_loan& loan, const caf::mailbox_element& message)
     : loan_(loan),
-      may_lend_(wake_batch::this_worker(loan.system_) != nullptr
+      may_lend_(wake_batch::this_worker(loan.system_) != nullptr && loan.threads_->caf_workers() > 1
                 && library_turn::current() == nullptr
                 && !(message.sender
                      && message.sender->get()->getf(caf::abstract_actor::is_blocking_flag))) {}

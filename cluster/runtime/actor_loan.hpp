@@ -2,7 +2,7 @@
 //
 // Rule: a worker of CAF's scheduler that sends to the idle actor runs it after its other jobs, and
 // then the actors that it has sent to. `own_threads` take over if that worker blocks in rollcall or
-// is late, if messages pile up, or if any other thread sends.
+// is late, if messages pile up, or if any other thread sends. The only worker borrows nothing.
 //
 // So the actor never runs inside `send` or a blocking call, where its sender may hold locks.
 // Whoever first takes the actor out of the loan runs it.

@@ -242,7 +242,7 @@ caf::actor_clock* own_threads::fixture_clock() noexcept { return clock_of_fixtur
 void own_threads::execute_here(caf::resumable* x) {
   ready_.push_back(x);
   if (std::exchange(executing_here_, true)) return;
-  const auto alive = shared_from_this(); // the last actor may be destroyed below
+  const auto alive = weak_from_this().lock(); // the last actor may be destroyed below
   auto* const outer = std::exchange(clock_of_fixture, &system_.clock());
   compat::present_thread here{system_};
   while (!ready_.empty()) {
@@ -299,7 +299,7 @@ void own_threads::execute(caf::resumable* x) {
 /// The guest counts as an actor, so the actor system cannot end under it.
 void own_threads::run_as_guest(caf::resumable* x, std::chrono::steady_clock::time_point end) {
   std::unique_lock lock{mutex_};
-  if (guests_ != 0 && guests_ + 1 >= caf_workers_) {
+  if (guests_ + 1 >= caf_workers_) {
     lock.unlock();
     return execute(x);
   }

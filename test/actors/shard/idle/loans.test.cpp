@@ -14,7 +14,7 @@ caf::behavior stays_idle() {
 
 TEST_CASE("a worker runs the idle shard that it has sent to, but not inside send") {
   std::atomic<int> in_worker{0}, in_send{0}, joins{0};
-  worker_site site{GENERATE(1, 16), GENERATE(true, false)};
+  worker_site site{GENERATE(2, 16), GENERATE(true, false)};
   const auto lobby = site.start({.diff = [&](const auto& /*context*/, const diff& changes) {
     in_send += is_sending ? 1 : 0;
     if (!has_join(changes)) return;
@@ -30,6 +30,20 @@ TEST_CASE("a worker runs the idle shard that it has sent to, but not inside send
     return eventually([&] { return joins == sent; }) && in_worker >= 10;
   }));
   CHECK(in_send == 0);
+}
+
+TEST_CASE("a handler may wait for an actor, even if the scheduler has only one worker") {
+  std::atomic<int> has_run{0}, waits{0};
+  worker_site site{1, GENERATE(true, false)};
+  const auto lobby = site.start({.diff = [&](const auto& /*context*/, const diff& changes) {
+    if (!has_join(changes)) return;
+    site.system.spawn([&](caf::event_based_actor* /*self*/) { ++has_run; });
+    if (eventually([&] { return has_run > waits; })) ++waits;
+  }});
+  for (int sent = 1; sent <= 20; ++sent) {
+    site.in_worker([&](auto* self) { worker_site::track(self, lobby, "room", "ada"); });
+    REQUIRE(eventually([&] { return waits == sent; }));
+  }
 }
 
 TEST_CASE("the workers of a caller and of a service pass on its job and its reply") {
@@ -68,9 +82,10 @@ TEST_CASE("the workers of a caller and of a service pass on its job and its repl
 
 TEST_CASE("a shard does not wait for a worker that never returns") {
   std::atomic<std::size_t> listed{0};
-  worker_site site{1, GENERATE(true, false)};
+  worker_site site{2, GENERATE(true, false)};
   const auto lobby = site.start();
   gate end;
+  site.occupy_worker(end);
   site.in_worker([&listed, lobby, wait = end.waiter()](auto* self) {
     while (listed < 100) {
       worker_site::track(self, lobby, "room", std::to_string(listed));
@@ -84,7 +99,7 @@ TEST_CASE("a shard does not wait for a worker that never returns") {
 
 TEST_CASE("more actors than workers send a track, and then wait for the shard in each way") {
   std::atomic<int> updated{0};
-  worker_site site{GENERATE(1, 16), true};
+  worker_site site{GENERATE(1, 2, 16), true};
   const auto lobby = site.start();
   for (int i = 0; i < 90; ++i)
     site.in_worker([&, i](caf::event_based_actor* self) {
@@ -100,7 +115,7 @@ TEST_CASE("more actors than workers send a track, and then wait for the shard in
 TEST_CASE("a blocking call times out if its actor holds a lock that the handler needs") {
   std::mutex shared;
   std::atomic<errc> result{errc::none};
-  worker_site site{1, true};
+  worker_site site{GENERATE(1, 2), true};
   const auto lobby = site.start({.diff = [&](const auto& /*context*/, const diff& /*all*/) {
     const std::lock_guard lock{shared};
   }});
@@ -196,11 +211,13 @@ void call_until(const std::atomic<bool>& is_over, std::atomic<int>& replies,
           [](const caf::error& /*stopped*/) {});
 }
 
-TEST_CASE("an actor that calls a shard in a loop does not keep the only worker") {
+TEST_CASE("an actor that calls a shard in a loop does not keep the only free worker") {
   std::atomic<bool> is_over{false};
   std::atomic<int> turns{0}, replies{0};
-  worker_site site{1, GENERATE(true, false)};
+  worker_site site{2, GENERATE(true, false)};
   const auto lobby = site.start();
+  gate end;
+  site.occupy_worker(end);
   site.in_worker([&](auto* self) { call_until(is_over, replies, self, lobby); });
   for (int i = 1; i <= 20 && turns == i - 1; ++i) {
     const int wanted = replies + 20;
@@ -271,7 +288,7 @@ TEST_CASE("with all workers busy for a minute, a node serves its peers and block
 }
 
 TEST_CASE("an actor system may end while a worker has borrowed a shard") {
-  const int workers = GENERATE(1, 16);
+  const int workers = GENERATE(1, 2, 16);
   for (std::uint64_t round = 0; round < sample_of(20); ++round) {
     std::atomic<int> responses{0};
     {

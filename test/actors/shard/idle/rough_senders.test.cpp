@@ -126,7 +126,7 @@ TEST_CASE("each call of rough senders gets one reply, in order, and after its di
       const auto wanted = seen.changes + sample_of(400);
       CAPTURE(stage);
       CHECK(eventually([&] { return seen.changes >= wanted; }));
-      CHECK(eventually([&] { return seen.in_worker != 0; }));
+      CHECK(eventually([&] { return (seen.in_worker != 0) == (workers != 1); }));
       caf::anon_send_exit(lobby.shard_for("room"), caf::exit_reason::kill);
     }
     CHECK(lobby.stop());

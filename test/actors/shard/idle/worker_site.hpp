@@ -62,6 +62,16 @@ struct worker_site {
     });
   }
 
+  /// Keeps one worker busy until the gate opens.
+  void occupy_worker(const gate& until) {
+    std::promise<void> has_begun;
+    system.spawn([&has_begun, wait = until.waiter()](caf::event_based_actor* /*self*/) {
+      has_begun.set_value();
+      wait();
+    });
+    has_begun.get_future().wait();
+  }
+
   static void track(caf::event_based_actor* self, const tracker& to, std::string topic,
                     std::string key) {
     send_request(self, to, track_msg{self->address(), std::move(topic), std::move(key)}, patience)
