@@ -17,8 +17,9 @@
 #include "rollcall/spawn.hpp"
 
 #include <chrono>
-#include <cstdio>
+#include <fcntl.h>
 #include <optional>
+#include <unistd.h>
 #include <utility>
 
 namespace rollcall {
@@ -52,13 +53,14 @@ bool has_failed_to_start(const node_state& node) {
 
 caf::error check_journal_file(const std::string& path) {
   if (path.empty()) return {};
-  auto* const file = std::fopen(path.c_str(), "ae");
-  if (file == nullptr)
+  // This creates the file, which names users and topics.
+  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  if (file < 0)
     return make_error(
         errc::bad_option,
         "journal_file \"" + path
             + "\" cannot be written: choose a directory in which this process may create files");
-  (void)std::fclose(file);
+  ::close(file);
   return {};
 }
 

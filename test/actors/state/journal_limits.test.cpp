@@ -44,6 +44,7 @@ TEST_CASE("the limits of a tracker rotate its journal file, and leave changes ou
   SECTION("max_journal_file_bytes") {
     options.limits.max_journal_file_bytes = 1000;
     const auto t = system.started(options);
+    CHECK(fs::status(file).permissions() == (fs::perms::owner_read | fs::perms::owner_write));
     for (int n = 0; n < 20; ++n) {
       REQUIRE(t.track(system.idle(), "room", "user " + std::to_string(n)));
       REQUIRE(eventually([&] { return file_mentions(file, "user " + std::to_string(n)); }));
