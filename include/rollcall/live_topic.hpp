@@ -27,10 +27,18 @@
 
 namespace rollcall {
 
+namespace detail {
+
+/// Returns the meta with the fields that only `defaults` has, also in nested maps.
+meta with_defaults(const meta&, const meta& defaults);
+void warn_of_undecoded(const presence&, const caf::error&);
+
+} // namespace detail
+
 /// `T` is `meta`, or a type that `meta::as` accepts, such as a struct with an `inspect`.
 ///
-/// Copies share one list and one subscription, which the last copy cancels. An assignment changes
-/// all copies of its target, so one handler of an actor can move to another topic for all of them.
+/// Copies share one list and one subscription, which the last copy cancels. Assigning a new one
+/// changes all copies, so one handler of an actor can move to another topic for all of them.
 template <class T = meta>
 class live_topic {
 public:
@@ -38,7 +46,7 @@ public:
   struct entry {
     pid who;
     rollcall::ref ref;
-    T value{};          ///< It is `T{}` if there is an error.
+    T value{}; ///< A field that the meta lacks has its default. Otherwise an error gives `T{}`.
     caf::error error{}; ///< It is set if the meta is no `T`, and says why.
   };
 
@@ -74,11 +82,14 @@ public:
 
   live_topic(const live_topic&) = default;
   live_topic(live_topic&&) noexcept = default;
-  live_topic& operator=(live_topic other) noexcept {
-    if (shared_ && other.shared_)
-      *shared_ = *other.shared_;
+  /// It would replace the list of all copies. To switch between lists, use a pointer.
+  live_topic& operator=(const live_topic&) = delete;
+  live_topic& operator=(live_topic&& other) noexcept {
+    auto taken = std::move(other.shared_);
+    if (shared_ && taken)
+      *shared_ = *taken;
     else
-      shared_ = std::move(other.shared_);
+      shared_ = std::move(taken);
     return *this;
   }
   ~live_topic() = default;
@@ -88,7 +99,7 @@ public:
   /// valid. Complexity: O(log n) for each join and leave.
   std::vector<std::string> apply(const diff_msg& message) {
     if (message.id != current().feed->id() || !current().feed) return {};
-    auto& [feed, keys, has_first_diff] = **shared_;
+    auto& [feed, keys, has_first_diff, has_warned] = **shared_;
     has_first_diff = true;
     std::vector<std::string> changed;
     for (const auto& topic : *message.changes) {
@@ -97,7 +108,7 @@ public:
         if (const auto found = entries.find(left.ref); found != entries.end()) entries.erase(found);
       }
       for (const auto& joined : topic.joins)
-        keys[changed.emplace_back(joined.key)].entries_.insert(decode(joined));
+        keys[changed.emplace_back(joined.key)].entries_.insert(decode(joined, has_warned));
     }
     std::sort(changed.begin(), changed.end());
     changed.erase(std::unique(changed.begin(), changed.end()), changed.end());
@@ -121,6 +132,7 @@ private:
     scoped_subscription feed;
     std::map<std::string, mapped_type, std::less<>> keys{};
     bool has_first_diff = false;
+    bool has_warned = false;
   };
 
   explicit live_topic(subscription feed)
@@ -132,13 +144,18 @@ private:
     return shared_ ? **shared_ : moved_from;
   }
 
-  static entry decode(const presence& joined) {
+  static entry decode(const presence& joined, [[maybe_unused]] bool& has_warned) {
     if constexpr (std::is_same_v<T, meta>) {
       return {joined.who, joined.ref, joined.meta};
     } else {
       auto value = joined.meta.view().template as<T>();
-      if (!value) return {joined.who, joined.ref, T{}, std::move(value.error())};
-      return {joined.who, joined.ref, std::move(*value)};
+      if (value) return {joined.who, joined.ref, std::move(*value)};
+      if (!std::exchange(has_warned, true)) detail::warn_of_undecoded(joined, value.error());
+      entry result{joined.who, joined.ref, T{}, std::move(value.error())};
+      // During a deploy, the metas of the old nodes lack the fields that `T` has gained.
+      if (const auto all = detail::with_defaults(joined.meta, meta::from(T{})); all != joined.meta)
+        if (auto known = all.view().template as<T>()) result.value = std::move(*known);
+      return result;
     }
   }
 

@@ -4,6 +4,7 @@
 #include "rollcall/testing.hpp"
 #include "test/support/fixture.hpp"
 #include "test/support/sample.hpp"
+#include "test/system/virtual/notice_log.hpp"
 
 #include <random>
 
@@ -30,6 +31,23 @@ auto inspect(Inspector& f, score& x) {
   return f(x.points);
 #endif
 }
+
+struct rated_score {
+  std::int64_t points = -1;
+  std::int64_t stars = 3;
+};
+
+template <class Inspector>
+auto inspect(Inspector& f, rated_score& x) {
+#if CAF_MAJOR_VERSION >= 1
+  return f.object(x).fields(f.field("points", x.points), f.field("stars", x.stars));
+#else
+  return f(x.points, x.stars);
+#endif
+}
+
+// `current = rooms.at("y")` would make the room that `current` was copied from list "y".
+static_assert(!std::is_copy_assignable_v<live_topic<>>);
 
 template <class T>
 strings keys_of(const live_topic<T>& topic) {
@@ -111,6 +129,19 @@ TEST_CASE_METHOD(three_nodes, "a live topic decodes each meta once, and names th
   CHECK(keys_of(game) == strings{"ada", "eve"});
 }
 
+TEST_CASE_METHOD(three_nodes, "a live topic reads the metas of a struct that has gained a field") {
+  const notice_log notices;
+  enter("b", "game", "ada", meta::from(score{7}));
+  enter("b", "game", "bob", meta::from(score{8}));
+  const auto game = watch<rated_score>("game");
+  REQUIRE(net.run_until([&] { return game.is_ready(); }));
+  const auto& ada = game.find("ada")->second.front();
+  CHECK(ada.value.points == 7);
+  CHECK(ada.value.stars == 3);
+  CHECK(code_of(ada.error) == errc::bad_meta);
+  CHECK(notices.count("misuse", "cannot decode a meta in game") == 1);
+}
+
 TEST_CASE_METHOD(three_nodes, "a live topic of nobody is ready after its first diff") {
   CHECK_FALSE(live_topic{}.is_ready());
   const auto empty = watch<meta>("empty");
@@ -151,7 +182,7 @@ TEST_CASE_METHOD(three_nodes, "one handler's assignment moves the live topic of 
 TEST_CASE_METHOD(three_nodes, "the last copy of a live topic cancels its subscription") {
   std::vector<live_topic<>> copies;
   spawn("a", [&](actor* self) -> caf::behavior {
-    copies.assign(2, live_topic{self, on("a"), "room"});
+    copies = std::vector(2, live_topic{self, on("a"), "room"});
     return {[](const diff_msg&) {}};
   });
   for (const std::size_t subscriptions : {1U, 1U, 0U}) {
