@@ -8,17 +8,24 @@
 #include "cluster/runtime/caf_actors.hpp"
 #include "rollcall/error.hpp"
 
+#include <atomic>
 #include <cstdint>
+#include <functional>
 
 namespace rollcall::actors {
 
 /// It lies below the bits of numbered requests, and far above the IDs that CAF counts up.
 inline constexpr std::uint64_t repeatable_bit = compat::numbered >> 3;
 
-inline caf::message_id new_repeatable_id(caf::local_actor& self) {
-  const auto plain = self.new_request_id(caf::message_priority::normal);
-  return caf::message_id{plain.integer_value() | repeatable_bit};
+/// Any thread may call it.
+inline caf::message_id new_repeatable_id() {
+  static std::atomic<std::uint64_t> count{0};
+  return caf::make_message_id(++count | repeatable_bit);
 }
+
+/// Learns the result of such a request in the shard's thread, once the reply is in the mailbox.
+using reply_notice =
+    std::function<void(const caf::actor_addr& sender, caf::message_id, const caf::error&)>;
 
 /// Only `own_presence` sends such requests.
 inline bool is_repeatable(caf::message_id request) noexcept {

@@ -98,6 +98,15 @@ presence_plan::actions presence_plan::resume() {
   return advance_changed();
 }
 
+bool presence_plan::is_next(std::uint64_t number) const {
+  const auto found = requests_.find(number);
+  if (found == requests_.end()) return false;
+  const auto* const here = found->second.where;
+  return here->open_requests == 1 || std::none_of(requests_.begin(), found, [&](const auto& other) {
+           return other.second.where == here;
+         });
+}
+
 bool presence_plan::wants_no_place() const noexcept {
   const auto has_no_call = [](const auto& entry) { return entry.second.calls.empty(); };
   return !has_forgotten_place_ && std::ranges::all_of(places_, has_no_call);

@@ -45,6 +45,17 @@ struct thread_caller {
   void has_returned() const { progress().ends(); }
 };
 
+/// Tells an `own_presence` that it has been sent a reply. It must not outlive the tracker's state.
+struct presence_notice {
+  const reply_notice* to = nullptr; ///< It is null for any other caller.
+  caf::actor_addr sender{};
+  caf::message_id request{};
+
+  void operator()(const caf::error& why) const {
+    if (to != nullptr) (*to)(sender, request, why);
+  }
+};
+
 /// The sender of the message that the shard is handling.
 template <class Reply>
 struct message_caller {
@@ -82,12 +93,35 @@ struct message_caller {
 #endif
     return call.sender != nullptr;
   }
-  void reply(expected<Reply>&& result) { handler_result = result_of(std::move(result)); }
+  void reply(expected<Reply>&& result) {
+    if (is_own_presence()) return reply_later()(std::move(result));
+    handler_result = result_of(std::move(result));
+  }
   reply_to<Reply> reply_later() const {
+    if (!is_own_presence()) return promise();
+    const auto tell = notice();
+    return [to = promise(), tell](expected<Reply> result) { // The promise keeps the tracker.
+      const auto why = result ? caf::error{} : result.error();
+      to(std::move(result));
+      tell(why);
+    };
+  }
+  static void has_returned() {}
+
+  bool is_own_presence() const {
+    if constexpr (!detail::one_of<Reply, track_reply, update_reply, void>) return false;
+    return is_repeatable(self.current_mailbox_element()->mid) && !is_anonymous();
+  }
+  /// Call it before a promise is made, which takes the sender out of the message on CAF 0.17.
+  presence_notice notice() const {
+    if (!is_own_presence()) return {};
+    const auto& call = *self.current_mailbox_element();
+    return {&tracker->on_repeatable_reply, call.sender->address(), call.mid};
+  }
+  reply_to<Reply> promise() const {
     const auto reason = [home = tracker] { return why_unanswered(home.get()); };
     return shared_reply{to_promise<Reply, decltype(reason)>{self, reason}};
   }
-  static void has_returned() {}
 };
 
 } // namespace rollcall::actors

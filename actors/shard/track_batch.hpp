@@ -28,9 +28,13 @@ struct deferred_reply {
   };
 
   deferred_reply(const message_caller<track_reply>& from, track_reply result, std::uint64_t actor)
-      : to({from.self, reason{&from.tracker}}), reply(result), caller(actor) {}
-  void operator()() { to(reply); }
+      : tell(from.notice()), to({from.self, reason{&from.tracker}}), reply(result), caller(actor) {}
+  void operator()() {
+    to(reply);
+    tell({});
+  }
 
+  presence_notice tell;
   pending_reply<to_promise<track_reply, reason>> to;
   track_reply reply;
   std::uint64_t caller; ///< See `follower_batch::caller`.

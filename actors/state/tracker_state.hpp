@@ -6,6 +6,7 @@
 #pragma once
 
 #include "actors/messages/call.hpp"
+#include "actors/messages/repeatable_request.hpp"
 #include "actors/callbacks/async_calls.hpp"
 #include "actors/state/asking_shards.hpp"
 #include "actors/state/journal.hpp"
@@ -108,6 +109,7 @@ public:
   asking_shards& askers() noexcept { return askers_; }
   /// The number of operations that a test fixture holds in the mailbox of the tracker's actor.
   std::size_t held_by_fixture = 0;
+  reply_notice on_repeatable_reply; ///< It is set before the shards start.
   std::atomic_flag has_warned_of_node; ///< See `node_watch`.
   bool draining() const noexcept { return draining_.load(); }
   void set_draining() noexcept { draining_ = true; }

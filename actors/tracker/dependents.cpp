@@ -48,8 +48,8 @@ void dependents::remove_at_exit(const caf::actor_addr& who) {
   actor->get()->attach_functor([all = shared_from_this(), who] { all->remove(who); });
 }
 
-std::shared_ptr<presence_driver> dependents::share(const caf::actor_addr& who,
-                                                   const std::shared_ptr<presence_driver>& fresh) {
+std::shared_ptr<presence_owner> dependents::share(const caf::actor_addr& who,
+                                                  const std::shared_ptr<presence_owner>& fresh) {
   const std::lock_guard guard{mutex_};
   const auto found = entries_.find(key_of(who));
   if (found == entries_.end()) return fresh;
@@ -57,6 +57,15 @@ std::shared_ptr<presence_driver> dependents::share(const caf::actor_addr& who,
   if (auto known = found->second.presences.lock()) return known;
   found->second.presences = fresh;
   return fresh;
+}
+
+void dependents::pass_reply(const caf::actor_addr& who, caf::message_id request,
+                            const caf::error& why) {
+  std::unique_lock lock{mutex_};
+  const auto found = entries_.find(key_of(who));
+  const auto driver = found == entries_.end() ? nullptr : found->second.presences.lock();
+  lock.unlock();
+  if (driver) driver->on_reply(request, why);
 }
 
 void dependents::set_presences_left(const caf::actor_addr& who, bool have_left) {

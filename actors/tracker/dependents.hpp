@@ -18,7 +18,13 @@
 
 namespace rollcall::actors {
 
-class presence_driver;
+/// Carries out the calls of an actor's `own_presence` objects.
+class presence_owner {
+public:
+  virtual ~presence_owner() = default;
+  /// See `reply_notice`.
+  virtual void on_reply(caf::message_id, const caf::error&) = 0;
+};
 
 /// Sends an exit message that ends an actor unless it handles the message.
 void send_exit_message(const caf::actor_addr& receiver, caf::exit_msg);
@@ -40,8 +46,10 @@ public:
   void remove_at_exit(const caf::actor_addr&);
   /// Returns the driver that the presences of an added actor share. If it has none, that is
   /// `fresh`.
-  std::shared_ptr<presence_driver> share(const caf::actor_addr&,
-                                         const std::shared_ptr<presence_driver>& fresh);
+  std::shared_ptr<presence_owner> share(const caf::actor_addr&,
+                                        const std::shared_ptr<presence_owner>& fresh);
+  /// Calls `on_reply` of the actor's driver, if it has one.
+  void pass_reply(const caf::actor_addr&, caf::message_id, const caf::error&);
   /// While this is set, the `add` of the actor's driver does not count. The driver only waits for
   /// the replies to its leaves. `share` resets it.
   void set_presences_left(const caf::actor_addr&, bool have_left);
@@ -60,7 +68,7 @@ private:
     std::uint32_t count = 0;
     bool stays_until_exit = false;
     bool presences_left = false;
-    std::weak_ptr<presence_driver> presences{};
+    std::weak_ptr<presence_owner> presences{};
   };
 
   const std::weak_ptr<tracker_state> home_;

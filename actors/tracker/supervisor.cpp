@@ -28,6 +28,7 @@ supervisor::supervisor(tracker_impl& self, std::shared_ptr<tracker_state> x)
       ready_(*this, self, home_) {
   for (std::uint32_t i = 0; i < children_.size(); ++i)
     children_[i].memory = std::make_shared<shard_memory>(*home_, i);
+  home_->on_repeatable_reply = std::bind_front(&dependents::pass_reply, dependents_);
 }
 
 // -- start --------------------------------------------------------------------------

@@ -19,6 +19,12 @@ struct session_world {
     return all.empty() ? -1 : all.front().meta.view()["n"].as_int().value_or(0);
   }
 
+  /// The shard handles what Ada sends only after her function has returned.
+  void run_before_shard(const std::function<void()>& calls) const {
+    const auto busy = stall(lobby.shard(0));
+    ada.run(calls);
+  }
+
   test_system system;
   rollcall::tracker lobby = system.started({.limits = {.max_presences_per_topic = 2}});
   std::optional<own_presence> me;
@@ -44,7 +50,7 @@ TEST_CASE_METHOD(session_world, "own_presence: a call joins, updates, or joins b
 }
 
 TEST_CASE_METHOD(session_world, "own_presence: of many updates, only the latest one is sent") {
-  ada.run([&] {
+  run_before_shard([&] {
     for (int n = 0; n <= 1000; ++n) me->set("a", "ada", {{"n", n}});
   });
   CHECK(watcher.next(2) == "+ada!, -ada:updated +ada");
@@ -53,7 +59,7 @@ TEST_CASE_METHOD(session_world, "own_presence: of many updates, only the latest 
 
 TEST_CASE_METHOD(session_world, "own_presence: a join does not wait for a request in flight") {
   REQUIRE(lobby.track(watcher.actor, "b", "watcher"));
-  ada.run([&] {
+  run_before_shard([&] {
     me->set("a", "ada");
     me->set("b", "lady");
     rollcall::compat::anon_send(lobby.as_actor(),
@@ -63,6 +69,28 @@ TEST_CASE_METHOD(session_world, "own_presence: a join does not wait for a reques
   REQUIRE(lobby.stats());
   CHECK(watcher.next().ends_with("+lady!, hello, -ada:untracked!, -lady:untracked!"));
 }
+
+TEST_CASE_METHOD(session_world, "own_presence: an actor that reads no reply updates and moves") {
+  bool is_current = true;
+  ada.run([&] {
+    for (int n = 1; n <= 100 && is_current; ++n) {
+      me->set("a", "ada", {{"n", -n}});
+      me->set("a", "ada", {{"n", n}});
+      is_current = eventually([&] { return number_in("a") == n; });
+    }
+    me->set("b", "ada", {{"n", 1}});
+    is_current = is_current && eventually([&] { return number_in("a") == -1; });
+  });
+  CHECK(is_current);
+  CHECK(number_in("b") == 1);
+  std::atomic<bool> has_retired{false};
+  ada.run([&] { me->retire([&] { has_retired = true; }); });
+  CHECK(eventually([&] { return has_retired.load(); }));
+}
+
+template <class Presence>
+concept can_untrack = requires(Presence&& me) { std::forward<Presence>(me).untrack(); };
+static_assert(can_untrack<const own_presence&> && !can_untrack<own_presence>);
 
 TEST_CASE_METHOD(session_world, "own_presence: a rejected move is reported, and changes nothing") {
   const bool has_callback = GENERATE(false, true);
@@ -141,7 +169,10 @@ TEST_CASE_METHOD(session_world, "own_presence: the exit of the tracker sends one
       own_presence{ada.self, lobby, [](const caf::error&) {}}.set(topic, "ada");
   });
   puppet former{system.get()};
-  former.run([&] { own_presence{former.self, lobby}.untrack(); });
+  former.run([&] {
+    const own_presence unused{former.self, lobby};
+    unused.untrack();
+  });
   REQUIRE(lobby.stats());
   ada.run([] {});
   const auto actor = lobby.as_actor();
