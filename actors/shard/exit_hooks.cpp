@@ -37,11 +37,11 @@ struct exit_hooks::store {
     const store* home;
   };
 
-  void send_exited(std::uint64_t actor) const {
+  void send_exited(std::uint64_t actor, bool has_failed = false) const {
     if (const auto to = caf::actor_cast<caf::strong_actor_ptr>(observer))
-      to->get()->enqueue(
-          compat::make_element(nullptr, caf::make_message_id(), timer_msg{actor_exited{actor}}),
-          nullptr);
+      to->get()->enqueue(compat::make_element(nullptr, caf::make_message_id(),
+                                              timer_msg{actor_exited{actor, has_failed}}),
+                         nullptr);
   }
 
   caf::actor_addr observer;
@@ -80,8 +80,8 @@ public:
     if (owner.free_slots == ~block::slot_mask{0}) empty.splice(empty.end(), blocks, owner.self);
   }
 
-  void actor_exited(const caf::error&, compat::executor*) override {
-    owner_.home->send_exited(actor_);
+  void actor_exited(const caf::error& reason, compat::executor*) override {
+    owner_.home->send_exited(actor_, static_cast<bool>(reason));
   }
   bool matches(const token& what) override {
     return what.subtype == store::selector::token_type

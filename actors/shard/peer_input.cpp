@@ -23,12 +23,11 @@ void peer_input::close() {
 }
 
 void peer_input::add(cluster::arrival next, std::size_t messages) {
-  constexpr std::size_t overhead_bytes = 256;
   std::unique_lock lock{mutex_};
-  if (is_closed_ || (messages != 0 && bytes_ + messages_ * overhead_bytes >= max_bytes))
-    return drop(messages);
+  if (is_closed_ || (messages != 0 && used_bytes() >= max_bytes)) return drop(messages);
   messages_ += messages;
   if (messages != 0) bytes_ += next.bytes.size() + next.stamp.size();
+  *is_crowded = used_bytes() >= max_bytes / 4;
   arrivals_.push_back(std::move(next));
   const auto shard = caf::actor_cast<caf::actor>(shard_);
   lock.unlock();
@@ -45,6 +44,7 @@ void peer_input::count_delivered(std::size_t messages, std::size_t bytes) {
   if (is_closed_) return;
   messages_ -= messages;
   bytes_ -= bytes;
+  *is_crowded = used_bytes() >= max_bytes / 4;
 }
 
 void peer_input::drop(std::size_t messages) {

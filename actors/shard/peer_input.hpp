@@ -7,9 +7,10 @@
 #pragma once
 
 #include "cluster/caf/messages.hpp"
-#include "cluster/gossip/inbox.hpp"
+#include "cluster/gossip/arrival_pacer.hpp"
 
 #include <atomic>
+#include <memory>
 #include <mutex>
 
 namespace rollcall::actors {
@@ -33,9 +34,13 @@ public:
   void count_delivered(std::size_t messages, std::size_t bytes);
 
   std::atomic<std::uint64_t> dropped{0};
+  /// It is set while a quarter of `max_bytes` is used. The endpoint then slows the senders down.
+  const std::shared_ptr<std::atomic<bool>> is_crowded = std::make_shared<std::atomic<bool>>(false);
+  cluster::arrival_pacer pacer; ///< Only the shard uses it.
 
 private:
   void drop(std::size_t messages);
+  std::size_t used_bytes() const noexcept { return bytes_ + 256 * messages_; }
 
   const std::string node_;
   const std::string tracker_;

@@ -66,6 +66,10 @@ expected<track_reply> shard::track_actor(const Message& call,
 /// Adds the track to the open batch.
 expected<ref> shard::track(const cluster::op_track& what, const meta& data, bool is_claim,
                            std::optional<std::uint64_t> since_us) {
+  if (!home_->only_shard() && home_->shard_of(what.topic) != number_)
+    return reject_track(make_error(errc::bad_topic,
+                                   "another shard has this topic: send the message "
+                                   "to the tracker, or to shard_for(topic)"));
   auto actions = is_claim ? step(cluster::op_claim{what, wall_now_us(), since_us}) : step(what);
   if (is_claim && since_us && actions.code == errc::already_tracked) {
     batch_.add_track(std::move(actions), data); // This ends the batch.
@@ -126,12 +130,23 @@ void shard::heartbeat() {
 }
 
 std::list<cluster::arrival> shard::take_arrivals() {
+  constexpr std::size_t few_actors = 16; // The pacer would only cost them time.
   auto arrivals = memory_->input->take();
+  if (auto& pacer = memory_->input->pacer;
+      !pacer.empty() || memory_->monitors.size() > few_actors) {
+    const auto receivers = [this](std::string_view topic) {
+      return takes_all_input_ ? 0 : parts_->dispatches.local_receivers(topic);
+    };
+    arrivals = pacer.admit(std::move(arrivals), receivers, [this](const std::string& node) {
+      return !takes_all_input_ && memory_->driver.input().has_messages(node);
+    });
+  }
   if (!arrivals.empty()) note_lag(running_now() - arrivals.front().at);
   return arrivals;
 }
 
 void shard::on(const actor_exited& exit) {
+  if (exit.has_failed && parts_) parts_->keys.on_crash(exit.actor);
   if (held_.empty() || !hold_exit(exit.actor)) remove_actor(exit.actor);
 }
 
@@ -166,6 +181,7 @@ void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
   release_held(millis::max());
   followers_batch().end();
+  takes_all_input_ = true;
   memory_->driver.shut_down(bye);
   subscribers_.stop();
   phase_ = phase::stopping;

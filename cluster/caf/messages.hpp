@@ -20,6 +20,7 @@
 #include "rollcall/error.hpp"
 #include "rollcall/presence.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -40,6 +41,8 @@ struct attach_shard {
   caf::actor handle;
   /// The handle takes input for a successor after its exit, so only `detach_shard` removes it.
   bool outlives_exit = false;
+  /// While it is set, the shard has many undelivered messages. It may be null.
+  std::shared_ptr<const std::atomic<bool>> is_crowded{};
 };
 
 /// It names the actor, so that a late one cannot detach a successor.

@@ -39,6 +39,12 @@ void inbox::add(std::list<arrival> arrivals) {
   waiting_.splice(waiting_.end(), arrivals);
 }
 
+bool inbox::has_messages(const std::string& node) const {
+  return order_.holds(node) || std::ranges::any_of(waiting_, [&](const arrival& x) {
+           return x.what == arrival::kind::messages && x.from == node;
+         });
+}
+
 void inbox::note_backlog(std::size_t diffs, instant wait, instant now) noexcept {
   if (wait > recovery) unsplit_until_ = now + recovery;
   if (diffs > credit || wait > max_lag) behind_until_ = now + recovery;

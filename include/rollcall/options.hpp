@@ -48,7 +48,7 @@ struct limits {
   // -- messages to a topic
   /// Of one message, encoded. At most link_limits::max_message_bytes less 8 KiB counts.
   std::size_t max_dispatch_bytes = 1024 * 1024;
-  std::size_t max_dispatch_backlog = 16 * 1024 * 1024; ///< per peer, sent but not delivered
+  std::size_t max_dispatch_backlog = 16 * 1024 * 1024; ///< per peer, sent but not acknowledged
   // -- the journal of each shard, for `why`
   std::size_t max_journal_entries = 65'536; ///< 0: no journal
   std::size_t max_journal_bytes = 8 * 1024 * 1024;

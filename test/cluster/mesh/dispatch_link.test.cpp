@@ -40,6 +40,18 @@ struct offered_batch {
   dispatch_link link;
 };
 
+TEST_CASE("dispatch_link: only the payloads for a crowded shard are acknowledged late") {
+  dispatch_link link;
+  link.acknowledge_late(100, instant{1000});
+  link.acknowledge_late(20, instant{1500});
+  CHECK(link.on_received(5, false) == pack_number(packet_kind::dispatch_done, 5));
+  CHECK(link.next_deadline() == instant{3000});
+  CHECK_FALSE(link.late_acknowledgement(instant{2999}));
+  CHECK(link.late_acknowledgement(instant{3000}) == pack_number(packet_kind::dispatch_done, 100));
+  CHECK(link.late_acknowledgement(instant{9000}) == pack_number(packet_kind::dispatch_done, 20));
+  CHECK(link.next_deadline() == instant::max());
+}
+
 } // namespace
 
 TEST_CASE_METHOD(offered_batch, "a full link rejects a message, and holds a reply back") {

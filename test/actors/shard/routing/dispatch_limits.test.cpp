@@ -124,6 +124,33 @@ TEST_CASE("a slow shard drops, counts and logs dispatched messages beyond its li
   CHECK(lobby.stats()->dispatches_dropped == 2);
 }
 
+TEST_CASE("a sender that awaits its replies slows down before a slow shard drops its messages") {
+  constexpr std::size_t megabytes = rollcall::actors::peer_input::max_bytes >> 20;
+  std::atomic<std::size_t> received{0};
+  test_system here, there;
+  const rollcall::scoped_node a{rollcall::start_cluster(here.get(), {.node_name = "a"}).value()};
+  const rollcall::scoped_node b{
+      rollcall::start_cluster(there.get(), {.node_name = "b", .seeds = {a->listen()}}).value()};
+  const rollcall::tracker_options options{.down_period = 10min, .permdown_period = 20min};
+  std::promise<void> go;
+  const auto sender = here.started(options, {}, *a).with_timeout(patience);
+  const auto slow = there.started(options, blocks_on_info(go), *b);
+  REQUIRE(slow.track(spawn_text_counter(there, received), "room", "ada"));
+  REQUIRE(eventually([&] { return sender.count("room") == 1; }));
+  rollcall::compat::anon_send(slow.as_actor(), rollcall::info_msg{});
+
+  const auto page = caf::make_message(std::string(1'000'000, 'x'));
+  std::size_t sent = 0;
+  for (bool has_waited = false; !has_waited && sent < megabytes; ++sent) {
+    const auto began = std::chrono::steady_clock::now();
+    CHECK(sender.dispatch("room", page));
+    has_waited = std::chrono::steady_clock::now() - began > 1s;
+  }
+  CHECK(sent < megabytes);
+  go.set_value();
+  CHECK(eventually([&] { return received == sent; }));
+}
+
 TEST_CASE("announcements of new input do not pile up in front of a shard's calls") {
   using namespace rollcall::actors;
   std::atomic<std::size_t> received{0};

@@ -1,0 +1,66 @@
+// A node without members broadcasts to a large room on another node.
+#include "test/actors/virtual_nodes.hpp"
+#include "test/system/virtual/notice_log.hpp"
+
+namespace virtual_large_rooms {
+namespace {
+
+using namespace fixture;
+using namespace rollcall;
+
+/// Counts its messages in their sender's thread, which saves the test a million mailbox turns.
+class member : public caf::event_based_actor {
+public:
+  member(caf::actor_config& cfg, std::function<void(std::int32_t)> on_line)
+      : event_based_actor(cfg), on_line_(std::move(on_line)) {}
+
+  using event_based_actor::enqueue;
+  compat::enqueued enqueue(caf::mailbox_element_ptr x, compat::executor* context) override {
+    if (!x->content().match_elements<std::int32_t>())
+      return event_based_actor::enqueue(std::move(x), context);
+    on_line_(x->content().get_as<std::int32_t>(0));
+    return compat::enqueued(true);
+  }
+  caf::behavior make_behavior() override {
+    return {[](caf::ok_atom) {}};
+  }
+
+private:
+  std::function<void(std::int32_t)> on_line_;
+};
+
+TEST_CASE("a shard serves its calls between the broadcasts of a peer", "[large]") {
+  constexpr int members = 1000, lines = 2000;
+  const notice_log notices;
+  std::size_t delivered = 0, misordered = 0;
+  std::optional<std::size_t> before_reply;
+  testing::cluster net{1, 2, [](caf::actor_system& system, const cluster_options& options) {
+                         system.spawn<tracker_impl>(tracker_options{.name = "lobby"},
+                                                    system.spawn<node_impl>(options));
+                       }};
+  net.advance(6s);
+  const auto a = find_tracker(net.system("a"), "lobby").value();
+  const auto b = find_tracker(net.system("b"), "lobby").value();
+  for (int i = 0; i < members; ++i) {
+    const auto actor = net.system("b").spawn<member>([&, next = 0](std::int32_t line) mutable {
+      misordered += line != next++ ? 1 : 0;
+      if (++delivered == 1)
+        CHECK(b.async(stats_msg{}, [&](const auto& /*reply*/) { before_reply = delivered; }));
+    });
+    net.system("b").registry().put(actor.id(), actor);
+    REQUIRE(b.track(actor, "room", std::to_string(i)));
+  }
+  net.advance(1s);
+  net.pause("b"); // All lines arrive at once.
+  for (std::int32_t line = 0; line < lines; ++line)
+    compat::anon_send(a.as_actor(), dispatch_msg{"room", caf::make_message(line)});
+  net.advance(100ms);
+  net.resume("b");
+  net.advance(2s);
+  CHECK(delivered == members * lines);
+  CHECK(misordered == 0);
+  CHECK(before_reply.value() <= delivered / 2);
+}
+
+} // namespace
+} // namespace virtual_large_rooms
