@@ -173,6 +173,10 @@ std::string add_clauses(access_rule& to, rule_words rest) {
   return rest.empty() ? "" : misplaced_word(rest.front());
 }
 
+bool is_editable_by_users(std::string_view claim) {
+  return claim.substr(0, claim.find('.')) == "user_metadata";
+}
+
 /// Returns why a well-formed rule cannot do what it says.
 std::string check_meaning(const access_rule& rule) {
   const auto any_pattern = [&](auto test) {
@@ -185,6 +189,12 @@ std::string check_meaning(const access_rule& rule) {
     return R"(the permission backend applies to all topics: give it in a rule with "on *")";
   if (rule.for_guests && any_pattern([](const auto& x) { return !x.claims.empty(); }))
     return "guests have no claims: remove the claim from the topic";
+  if (std::ranges::any_of(rule.conditions, is_editable_by_users, &access_rule::condition::claim)
+      || any_pattern(
+          [](const auto& x) { return std::ranges::any_of(x.claims, is_editable_by_users); }))
+    return "users can edit their user_metadata, and so give themselves these permissions: store "
+           "the "
+           "value in app_metadata, and use that claim";
   return {};
 }
 

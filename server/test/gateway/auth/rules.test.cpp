@@ -146,6 +146,8 @@ TEST_CASE("rules: a bad one is rejected with its cause", "[gateway]") {
       {"read on a if role!=admin", "CLAIM=VALUE"},
       {"read on a if role=a or role=b", "CLAIM=VALUE"},
       {"read on a if email=*@example.org", "compared as text"},
+      {"read on a if user_metadata.role=admin", "app_metadata"},
+      {"read on org:{user_metadata.org}", "app_metadata"},
       {"backend on room:*", "on *"},
       {"backend on *, {sub}", "on *"},
       {"backend on * for guests", "guests cannot"},
