@@ -1,5 +1,6 @@
 #include "gateway/auth/authenticator.hpp"
 
+#include "gateway/basics/ban_list.hpp"
 #include "gateway/basics/timing.hpp"
 
 #include <utility>
@@ -13,6 +14,12 @@ bool shows_no_token(const credentials& who) {
   const auto api_key = who.parameters.find("apikey");
   return who.token.empty() || who.token == "null" || who.token == "undefined" // from phoenix.js
          || (api_key != who.parameters.end() && who.token == api_key->second);
+}
+
+/// Supabase's anon key is a valid token that every visitor has. That a client also sends a token as
+/// its `apikey` proves nothing: a backend does so too, and a visitor can omit that parameter.
+bool is_public_token(const grant& x) {
+  return !x.subject && x.topics.empty() && x.claims.view()["role"].as_string() == "anon";
 }
 
 } // namespace
@@ -36,8 +43,10 @@ admission authenticator::check_token(const credentials& who, std::chrono::second
   auto result = verifier->check(who.token, now, published, foreign_topics_of(options_));
   if (std::holds_alternative<std::string>(result) && rules_.guest() && shows_no_token(who))
     result = grant{};
-  if (auto* rights = std::get_if<grant>(&result))
+  if (auto* rights = std::get_if<grant>(&result)) {
+    rights->guest = is_public_token(*rights);
     if (auto why = rules_.apply(*rights, effects, warn); !why.empty()) return why;
+  }
   return result;
 }
 
@@ -48,7 +57,13 @@ admission authenticator::ask_application(credentials who, const grant& of_token)
     return awaits_keys{"the application could not decide: try again"};
   auto* rights = std::get_if<grant>(&decided);
   if (rights == nullptr) return std::get<std::string>(std::move(decided));
-  if (!rights->subject && !rights->everything) rights->subject = of_token.subject;
+  if (!rights->subject && !rights->everything && !rights->guest) {
+    rights->subject = of_token.subject;
+    rights->guest = of_token.guest;
+  }
+  // Without a subject, no later check could tell in which topics she is banned.
+  if (!rights->subject && of_token.subject && has_ban && has_ban(*of_token.subject))
+    return std::string{ban_list::message};
   if (!rights->expires) rights->expires = of_token.expires;
   if (rights->claims.view().size() == 0) rights->claims = of_token.claims;
   return std::move(*rights);

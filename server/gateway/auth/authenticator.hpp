@@ -39,6 +39,8 @@ public:
   std::unique_ptr<tokens> verifier;             ///< must be set if the options name keys
   published_keys* published = nullptr;          ///< null without `jwt_key_url`
   std::function<void(const std::string&)> warn; ///< gets the warnings of the rules, for each token
+  /// Returns true if that user is banned from some topic, or from all.
+  std::function<bool(const std::string&)> has_ban;
 
 private:
   admission check_token(const credentials&, std::chrono::seconds, std::vector<rule_effect>*) const;

@@ -32,11 +32,19 @@ ban_file::owner owner_of_ban_file(const core& c) {
   return {hosting::facts_of(c.tracker, c.cluster).cluster_name, c.tracker.name(), c.options.http};
 }
 
+gateway_options with_default_log(gateway_options o, const tracker& t) {
+  if (!o.warned)
+    o.warned = [node = t.node_name(), name = t.name()](const std::string& text) {
+      hosting::notify({notice_level::warning, "warning", errc::none, node, name, text});
+    };
+  return o;
+}
+
 } // namespace
 
 core::core(gateway_options o, rollcall::tracker t, cluster_node c)
-    : engine(std::move(o), *this, make_gateway_name(t.node_name(), random_digits(16)),
-             process_clock::now()),
+    : engine(with_default_log(std::move(o), t), *this,
+             make_gateway_name(t.node_name(), random_digits(16)), process_clock::now()),
       tracker(std::move(t)),
       cluster(std::move(c)),
       proxies(options.trusted_proxies),
@@ -44,6 +52,9 @@ core::core(gateway_options o, rollcall::tracker t, cluster_node c)
       callers(options, [this](const task& x) { return call_handler("authorize", x); }),
       disk_(find_state_directory(options.state_directory), owner_of_ban_file(*this), remote_post()) {
   callers.warn = [this](const std::string& text) { warn_once(text); };
+  callers.has_ban = [this](const std::string& user) {
+    return !bans.topics_of(user, wall_time()).empty();
+  };
   leases->set_grace_after_freeze(hosting::facts_of(tracker, cluster).grace_after_freeze);
 }
 

@@ -242,11 +242,12 @@ struct gateway_options {
   window_limits window;
 
   /// Gets texts for operators: a certificate that expires, a client that was refused. Runs in the
-  /// gateway's thread, and in `start`.
+  /// gateway's thread, and in `start`. Without it, they become notices (rollcall/notices.hpp).
   std::function<void(const std::string&)> warned;
   /// Decides who may connect. With files for tokens, it gets only clients whose token is right,
   /// with its claims. The returned grant inherits the token's subject, claims and expiry, unless it
-  /// has its own. `grant::all()` inherits no subject.
+  /// has its own. `grant::all()` and a guest's grant inherit no subject, so any ban of the token's
+  /// subject refuses such a client.
   std::function<decision(const credentials&)> authorize;
   /// Says why this node should get no new clients, for /ready; empty if it should. Must not block.
   /// Without it, the gateway looks itself whether the other nodes' presences have arrived.

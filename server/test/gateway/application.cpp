@@ -34,6 +34,7 @@ web::grant grant_of(meta_view x) {
   web::grant result;
   if (x["subject"]) result.subject = text(x["subject"]);
   result.everything = x["everything"].as_bool().value_or(false);
+  result.guest = x["guest"].as_bool().value_or(false);
   for (const auto [topic, names] : x["topics"]) result.topics.emplace_back(topic, rights_in(names));
   return result;
 }
@@ -174,6 +175,7 @@ int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): the test
     if (flag == "--http") o.http = value;
     if (flag == "--jwt-secret-file") o.jwt_secret_file = value;
     if (flag == "--allow") o.allow.push_back(value);
+    if (flag == "--default-log") o.warned = nullptr;
     if (flag == "--event-sender") o.event_sender = true;
     if (flag == "--backend-event") o.backend_events.push_back(value);
     if (flag == "--reader-event") o.reader_events.push_back(value);

@@ -4,7 +4,7 @@ import { get } from "node:http"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { EventSource } from "eventsource"
 import { application } from "./application.mjs"
-import { Program, WebSocket, connect, join, member, metas, named, patience, push, raw, refusal, token, until } from "./harness.mjs"
+import { Program, WebSocket, ask, connect, join, member, metas, named, patience, push, raw, refusal, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import test from "./runner.mjs"
 
@@ -166,6 +166,43 @@ test("a program that relied on more than its callers' permissions is told its st
   const b = await embedded(t, { authorize() {} }, withTokens.slice(0, 2), "b")
   await b.ask("authorize", { grant: { topics: { room: ["track"] } } })
   assert.match((await refusal(connect(b, { authToken: jwt("ada") }), "room", { key: "bob" })).message, /omit the key.*`grant::subject`/)
+})
+
+const bearer = x => ({ authorization: "Bearer " + x })
+const keysIn = async (at, topic) =>
+  (await ask(at, "GET", "/api/topics/" + topic, undefined, bearer(jwt("reader", undefined, { topics: { "*": ["read"] } })))).presences.map(x => x.key).join()
+
+test("a grant without a subject hides the token's user, but does not free her from a ban", async t => {
+  const a = await embedded(t, { authorize() {} }, withTokens.slice(0, 2))
+  const guest = { guest: true, topics: { room: ["read", "track"] } }
+  await a.ask("authorize", { grant: guest })
+  await tab(a, "room", {}, jwt("ada"))
+  assert.match(await keysIn(a, "room"), /^guest:/)
+  await a.ask("authorize", { grant: { everything: true } })
+  for (const path of ["/api/bans/bob", "/api/topics/room/bans/eve"])
+    assert.equal((await ask(a, "PUT", path, { ttl: "1h" }, bearer(jwt("admin")))).status, 202)
+  assert.equal((await ask(a, "DELETE", "/api/bans/bob", undefined, bearer(jwt("bob")))).status, 401)
+  await a.ask("authorize", { grant: guest })
+  assert.match((await ask(a, "GET", "/api/topics/room", undefined, bearer(jwt("eve")))).message, /banned/)
+})
+
+test("Supabase's anon key stays a guest's, whatever permissions the handlers give it", async t => {
+  const grant = { topics: { room: ["read", "track"] } }
+  for (const handlers of [{ authorize() {} }, { joins: () => ({ admit: ["read", "track"] }) }]) {
+    const a = await embedded(t, handlers, withTokens.slice(0, 2))
+    await a.ask("authorize", { grant })
+    const anon = connect(a, { authToken: jwt(undefined, "anon") })
+    assert.match((await refusal(anon, "room", { key: "ada" }))?.message ?? "admitted", /a guest cannot choose its key/)
+    await tab(a, "room", {}, jwt(undefined, "anon"))
+    await tab(a, "room", { key: "ada" }, jwt(undefined, "service_role"))
+    assert.match(await keysIn(a, "room"), /^ada,guest:/)
+  }
+})
+
+test("without the handler warned, warnings reach the library's log", async t => {
+  const a = await embedded(t, { authorize() {} }, ["--default-log"])
+  await ask(a, "GET", "/api/topics?throw=oops")
+  await until(() => /rollcall: warning .*threw an exception: oops/.test(a.log), "the notice")
 })
 
 test("the permissions of admit end when joins next says only ok", async t => {

@@ -46,7 +46,7 @@ function standing({ tokens, rules }, grant, claims, topic, named) {
   if (tokens && !rules && !claims) return { permissions: [] }
   const { sub, topics: own } = tokens && claims || {}
   const everything = grant ? grant.everything : !tokens, subject = everything ? undefined : grant?.subject ?? sub
-  if (subject === "mallory") return { permissions: [] }
+  if ((subject ?? sub) === "mallory") return { permissions: [] }
   const tables = grant ? [grant.topics] : [own, rules && sub && rulesForUsers, rules && rulesForGuests]
   const isGuest = rules && !sub && (!own || topic in rulesForGuests)
   return { permissions: everything ? all : [...tables.flatMap(x => x?.[topic] ?? []), ...named], everything, anyKey: !subject && !isGuest }
