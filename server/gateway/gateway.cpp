@@ -500,6 +500,7 @@ caf::error server_access::ban(server& from, const std::optional<std::string>& to
   auto& c = from.impl_->shared;
   if (const auto wrong = check_ban(c, topic, key, ttl)) return make_error(wrong.code, wrong.message);
   const auto begin = [&c, topic, key, ttl, done = on_accepted ? on_accepted() : nullptr] {
+    if (ttl) warn_of_missing_prefix(c, topic);
     c.banning.submit(topic.value_or(""), key, ttl.value_or(millis{0}), done);
   };
   c.bell->post([&c, begin] { c.application_events->after_accepted(begin); });

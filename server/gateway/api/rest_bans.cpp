@@ -23,9 +23,11 @@ void change_ban(core& c, const api_request& r, std::optional<millis> ttl, const 
     if (wrong.code == errc::limit_reached) return to(error_reply(429, code, wrong.message));
     return to(error_reply(wrong.code == errc::too_large ? 413 : 400, code, wrong.message));
   }
+  const auto warning = ttl ? warn_of_missing_prefix(c, topic) : std::string{};
+  const auto* what = ttl ? "ban" : "end of the ban";
   c.banning.submit(topic.value_or(""), key, ttl.value_or(millis{0}),
-                   [to, what = ttl ? "ban" : "end of the ban"](const auto& nodes, bool is_unsaved) {
-                     to(confirmation_reply(what, nodes, is_unsaved));
+                   [to, what, warning](const auto& nodes, bool is_unsaved) {
+                     to(confirmation_reply(what, nodes, is_unsaved, warning));
                    });
 }
 
@@ -53,6 +55,15 @@ problem check_ban(const core& c, const std::optional<std::string>& topic, const 
   if (!ttl) return {};
   auto why = c.banning.lack_of_room(topic.value_or(""), key);
   return why.empty() ? problem{} : problem{errc::limit_reached, std::move(why)};
+}
+
+std::string warn_of_missing_prefix(core& c, const std::optional<std::string>& topic) {
+  if (!topic || c.tracker.count(*topic) != 0 || c.tracker.count("realtime:" + *topic) == 0)
+    return {};
+  std::string text = "a ban names an empty topic, but a channel of supabase-js has that name: to "
+                     "ban a user from that channel, name the topic realtime:NAME";
+  c.warn_once(text);
+  return text;
 }
 
 void put_ban(core& c, const api_request& r, const respond& to) {

@@ -21,5 +21,8 @@ void list_bans(core&, const api_request&, const respond&);
 /// Errors: bad_topic, bad_key, bad_option (the ttl), too_large, limit_reached.
 problem check_ban(const core&, const std::optional<std::string>& topic, const std::string& key,
                   std::optional<millis> ttl);
+/// Logs and returns a warning if a ban seems to be meant for the topic with the prefix `realtime:`.
+/// Thread-safety: the gateway's thread only.
+std::string warn_of_missing_prefix(core&, const std::optional<std::string>& topic);
 
 } // namespace rollcall::gateway

@@ -111,6 +111,18 @@ struct realtime_message {
   bool is_private = false, persist = false;
 };
 
+/// A channel may have such a name, so the event is still sent.
+std::string prefix_warning(core& c, const std::vector<posted_event>& events) {
+  const auto has_two = [](const posted_event& x) {
+    return x.encoded.topic.starts_with("realtime:realtime:");
+  };
+  if (std::ranges::none_of(events, has_two)) return {};
+  std::string text = "/api/broadcast adds the prefix realtime: to a topic, so an event went to "
+                     "realtime:realtime:NAME: name the channel without that prefix";
+  c.warn_once(text);
+  return text;
+}
+
 /// Reads an event as realtime-js wants to get it.
 event_or_error read_realtime(core& c, const api_request& r, const realtime_message& x) {
   const auto topic = "realtime:" + x.channel;
@@ -170,7 +182,8 @@ publication read_realtime_batch(core& c, const api_request& r) {
     if (!x) return x.error();
     events.push_back(std::move(*x));
   }
-  return {std::move(events), {}};
+  const auto warning = prefix_warning(c, events);
+  return {std::move(events), warning};
 }
 
 publication read_realtime_single(core& c, const api_request& r, const std::string& name,
@@ -185,7 +198,7 @@ publication read_realtime_single(core& c, const api_request& r, const std::strin
   const auto x = read_realtime(
       c, r, {name, event, r.body, is_on("private"), is_on("persist") || is_on("persist[ttl]")});
   if (!x) return x.error();
-  return {{*x}, {}};
+  return {{*x}, prefix_warning(c, {*x})};
 }
 
 } // namespace
@@ -238,7 +251,7 @@ std::optional<http_reply> reject_unknown(const api_request& r, std::string_view 
 }
 
 http_reply confirmation_reply(const char* what, const std::vector<std::string>& unconfirmed,
-                              bool is_unsaved) {
+                              bool is_unsaved, std::string_view warning) {
   json_writer out;
   out.open('{');
   if (is_unsaved) out.member("unsaved", true);
@@ -248,6 +261,8 @@ http_reply confirmation_reply(const char* what, const std::vector<std::string>& 
     out.close(']').member("warning",
                           std::string{"the gateways of these nodes have not confirmed the "} + what
                               + ": if they are still running, repeat the request");
+  } else if (!warning.empty()) {
+    out.member("warning", warning);
   }
   return {202, out.close('}').take()};
 }

@@ -36,7 +36,7 @@ std::optional<http_reply> reject_unknown(const api_request&, std::string_view ex
                                          boost::json::object* body = nullptr);
 /// Returns the response that names the nodes which have not confirmed `what`.
 http_reply confirmation_reply(const char* what, const std::vector<std::string>& unconfirmed,
-                              bool is_unsaved = false);
+                              bool is_unsaved = false, std::string_view warning = {});
 /// Checks the names in a removal or a ban, which may be spellings (json/names.hpp).
 /// Errors: bad_topic, bad_key. Thread-safety: any thread.
 problem check_names(const std::optional<std::string>& topic, const std::string& key);

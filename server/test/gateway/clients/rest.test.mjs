@@ -11,6 +11,20 @@ const json = async (a, path, options = {}) => {
 }
 const send = (a, method, path, body) => json(a, path, { method, ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { "content-type": "application/json" } }) })
 
+test("a prefix realtime: too many or too few causes a warning", async () => {
+  const a = await gateway()
+  await a.ask("track", { as: "x", topic: "realtime:room", key: "ada" })
+  const warning = async (...request) => (await send(a, ...request)).body.warning ?? "none"
+  const batch = topic => ({ messages: [{ topic, event: "e", payload: {} }] })
+  assert.equal(await warning("POST", "/api/broadcast", batch("room")), "none")
+  assert.match(await warning("POST", "/api/broadcast", batch("realtime:room")), /without that prefix/)
+  assert.match(await warning("POST", "/api/broadcast/realtime:room/events/e", {}), /without that prefix/)
+  await a.ask("ban", { topic: "room", key: "ada", ttl: "1h" })
+  await until(() => /without that prefix[^]*the topic realtime:NAME/.test(a.log), "both warnings")
+  assert.match(await warning("PUT", "/api/topics/room/bans/ada", { ttl: "1h" }), /the topic realtime:NAME/)
+  for (const topic of ["hall", "realtime:room"]) assert.equal(await warning("PUT", `/api/topics/${topic}/bans/ada`, { ttl: "1h" }), "none")
+})
+
 test("topics and presences are listed in pages", async () => {
   const a = await gateway()
   for (const topic of ["room:1", "room:2", "room:/ü", "other"])
