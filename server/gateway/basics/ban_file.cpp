@@ -186,6 +186,8 @@ std::optional<contents> read(std::istream& file, const std::function<void(ban_re
       result.is_edited = result.is_edited || fields->at("topic").is_null();
       result.memory += x->memory();
       take(*std::move(x));
+    } else {
+      result.skipped.emplace_back(x->kept_until, line);
     }
   }
   return file.eof() ? std::optional{std::move(result)} : std::nullopt;
@@ -201,16 +203,20 @@ std::string describe_damage(const contents& x, std::string_view path) {
 }
 
 std::optional<remainder> compact(std::istream& file, std::size_t max_bytes,
-                                 const forgotten_bans& forgotten) {
+                                 const forgotten_bans& forgotten, std::string_view tracker) {
   ban_list all{max_bytes};
-  auto found = read(file, [&](ban_record x) {
+  const auto merge = [&](ban_record x) {
     if (!forgotten.contains(x) || all.has_record(x.topic, x.key))
       all.merge(std::move(x), forgotten.until);
-  });
+  };
+  auto found = read(file, merge, tracker);
   if (!found) return std::nullopt;
   const auto kept = all.changes_after(0, std::numeric_limits<std::size_t>::max(),
                                       ban_list::selection::with_expired);
-  return remainder{lines_of(kept.records), std::move(found->mistakes)};
+  remainder result{lines_of(kept.records), std::move(found->mistakes)};
+  for (const auto& [kept_until, line] : found->skipped)
+    if (kept_until > forgotten.until) result.of_other_trackers.append(line).append("\n");
+  return result;
 }
 
 } // namespace rollcall::gateway::ban_file

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace rollcall::gateway::ban_file {
@@ -44,6 +45,8 @@ struct contents {
   /// The damaged lines that a crash has not torn, up to a limit. Somebody may yet correct them.
   std::string mistakes{};
   bool is_edited = false; ///< It has a form that release 1.0.0 does not read.
+  /// The lines of other trackers, each with its `kept_until`.
+  std::vector<std::pair<millis, std::string>> skipped{};
 };
 /// Passes each record to `take`. With `only_tracker`, it skips those that name another tracker.
 /// Returns nothing if the file has another header, or cannot be read to its end.
@@ -54,11 +57,15 @@ std::string describe_damage(const contents&, std::string_view path);
 
 struct remainder {
   std::string lines, mistakes;
+  std::string of_other_trackers{}; ///< Their gateways may look for them from another address.
 
-  bool empty() const noexcept { return lines.empty() && mistakes.empty(); }
+  bool empty() const noexcept {
+    return lines.empty() && mistakes.empty() && of_other_trackers.empty();
+  }
 };
 /// Returns what a rewrite must keep, or nothing as `read` does. It takes the records from the file,
 /// so gateways that share one keep each other's. `max_bytes`: see `ban_list`.
-std::optional<remainder> compact(std::istream&, std::size_t max_bytes, const forgotten_bans&);
+std::optional<remainder> compact(std::istream&, std::size_t max_bytes, const forgotten_bans&,
+                                 std::string_view tracker = {});
 
 } // namespace rollcall::gateway::ban_file

@@ -120,7 +120,18 @@ void ban_list::forget(const entry& x) {
   records_.erase(its_name);
 }
 
+// Take a record that was made at least `max_ttl` ago. If the clock was right then, its version has
+// passed. If the clock was ahead already, it has since run for longer than any earlier ban lasts.
+// The margin covers a record from another clock that was ahead by less than `max_ttl`.
+millis ban_list::surely_past(millis now) const {
+  millis latest{0};
+  for (const auto& [its_name, x] : records_)
+    if (x.record.version + max_ttl <= now) latest = std::max(latest, x.record.version);
+  return latest - max_ttl;
+}
+
 std::vector<ban_list::name> ban_list::sweep(millis now, millis uptime) {
+  const auto past = surely_past(now);
   std::vector<name> in_force_again;
   for (auto next = records_.begin(); next != records_.end();) {
     auto& [its_name, x] = *next++;
@@ -131,7 +142,7 @@ std::vector<ban_list::name> ban_list::sweep(millis now, millis uptime) {
       if (x.is_expired) revise(x); // The peers may not have got it.
       count_in(x, now);
     }
-    if (x.is_expired && x.held_until <= uptime) forget(x);
+    if (x.is_expired && (x.held_until <= uptime || x.record.kept_until < past)) forget(x);
   }
   latest_time_ = now;
   return in_force_again;

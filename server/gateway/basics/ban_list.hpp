@@ -7,6 +7,7 @@
 // The wall clock may be ahead, so a record that looks expired is not forgotten at once. It no
 // longer counts toward the limit and is not sent to peers, but it applies again if the clock goes
 // back. It is forgotten when the list has held it for as long as it could last, or needs its room.
+// That time begins again at a restart, so later records also count as proof that it has ended.
 //
 // Pure. Complexity: logarithmic in the number of records, unless a function says otherwise.
 #pragma once
@@ -125,6 +126,8 @@ private:
   };
 
   const entry* find(std::string_view topic, std::string_view key) const;
+  /// Returns a time that has passed even if the clock is ahead. Complexity: linear.
+  millis surely_past(millis now) const;
   void note_time(millis now) const noexcept { latest_time_ = std::max(latest_time_, now); }
   /// These add an entry to the sums and to `expired_`, and take it out.
   void count_in(entry&, millis now);

@@ -52,7 +52,7 @@ relay_targets engine::targets_of_relay() {
             removals.on_gateway_gone(gateway, said_bye);
           },
           [this] { banning.review(); },
-          [this](const ban_record& x) { banning.take(x); }};
+          [this](const ban_record& x) { banning.take_new(x); }};
 }
 
 void engine::on_start_progress(start_stage stage, bool has_keys, std::vector<std::string> nodes) {

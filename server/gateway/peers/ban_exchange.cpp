@@ -11,18 +11,18 @@ namespace rollcall::gateway {
 
 std::optional<ban_file::contents> ban_exchange::read_file(std::istream& file, std::string_view path,
                                                           std::string_view only_tracker) {
-  const auto merge = [this, now = context_.env.wall_time()](ban_record x) {
-    context_.bans.merge(std::move(x), now);
-  };
+  const auto now = context_.env.wall_time();
+  const auto merge = [&](ban_record x) { context_.bans.merge(std::move(x), now); };
   auto contents = ban_file::read(file, merge, only_tracker);
+  context_.bans.sweep(now, millis{0}); // What it forgets is not copied into the gateway's file.
   if (contents && contents->damaged_lines != 0)
     context_.warn(ban_file::describe_damage(*contents, path));
   has_announced_ = !context_.bans.empty();
   return contents;
 }
 
-bool ban_exchange::restore(std::istream& file, std::string_view path) {
-  const auto contents = read_file(file, path, {});
+bool ban_exchange::restore(std::istream& file, std::string_view path, std::string_view tracker) {
+  const auto contents = read_file(file, path, tracker);
   if (!contents) return false;
   store_.on_restored(*contents);
   on_list_changed();
@@ -80,6 +80,14 @@ bool ban_exchange::take(const ban_record& x) {
   schedule_round();
   if (context_.is_banned(x.topic, x.key)) enforce_on_all_spellings(x.topic, x.key);
   return true;
+}
+
+void ban_exchange::take_new(const ban_record& x) {
+  take(x);
+  if (!x.is_lift() && x.until <= context_.env.wall_time())
+    context_.warn_once("a ban from another gateway had expired when it arrived, so this gateway "
+                       "does not enforce it: synchronize the clocks of the hosts (NTP), or ban for "
+                       "a longer time");
 }
 
 void ban_exchange::enforce_on_all_spellings(const std::string& topic, const std::string& key) {

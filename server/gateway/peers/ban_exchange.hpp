@@ -34,7 +34,8 @@ public:
 
   /// Takes the bans from their file, before the gateway starts. Returns false if `ban_file::read`
   /// fails. It does not use the peers, so the caller must announce that the list is not empty.
-  [[nodiscard]] bool restore(std::istream& file, std::string_view path = "the file of the bans");
+  [[nodiscard]] bool restore(std::istream& file, std::string_view path = "the file of the bans",
+                             std::string_view tracker = {});
   /// The same for the file of another address, whose bans it copies into the gateway's own file.
   /// Requires that `restore` is not called later.
   [[nodiscard]] bool adopt(std::istream& file, std::string_view path, std::string_view tracker);
@@ -45,6 +46,8 @@ public:
               confirmation done = nullptr);
   /// Merges a record, and enforces it. Returns false, and logs that, if the list has no room.
   bool take(const ban_record&);
+  /// The same for a record that another gateway has just made. It warns if that has no effect here.
+  void take_new(const ban_record&);
   /// Returns false if the message is not about bans.
   bool on_message(const std::string& from, const msg::any&);
   /// Sends changes to the peers that lack some, unless they were sent within this round.

@@ -18,6 +18,11 @@ void ban_store::on_restored(const ban_file::contents& x) {
   is_edited_ = x.is_edited;
 }
 
+void ban_store::on_adopted() {
+  may_have_obsolete_files_ = context_.bans.forgotten().until > millis{0};
+  write();
+}
+
 void ban_store::await(receiver done) {
   if (saved_ == context_.bans.revision()) return done(true);
   waiters_.push_back(
@@ -46,7 +51,7 @@ void ban_store::write() {
   if (is_busy_) return;
   const bool has_changes = saved_ < context_.bans.revision();
   // After a rollback, release 1.0.0 must be able to read what is appended.
-  if (is_bloated() || (has_changes && is_edited_))
+  if (is_bloated() || (has_changes ? is_edited_ : may_have_obsolete_files_))
     compact();
   else if (has_changes)
     append();
@@ -76,6 +81,7 @@ void ban_store::append() {
 }
 
 void ban_store::compact() {
+  may_have_obsolete_files_ = false;
   // After a failure, it is tried again when the file has grown as much again.
   const auto conclude = [this,
                          memory = context_.bans.memory_with_expired()](bool /*has_succeeded*/) {

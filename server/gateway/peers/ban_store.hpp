@@ -24,6 +24,8 @@ public:
 
   /// The list has been read from a file with these contents, and has nothing else.
   void on_restored(const ban_file::contents&);
+  /// The list has also taken the files of other addresses. Removes those that it needs no more.
+  void on_adopted();
   /// Brings the file up to date. Call it when the list has changed, or has forgotten records.
   void write();
   /// Calls the receiver when the file has the present list, when a write has failed, or after
@@ -59,6 +61,7 @@ private:
   std::uint64_t saved_ = 0;     ///< The file has the list up to this revision.
   std::size_t file_memory_ = 0; ///< see `ban_file::contents`
   bool is_edited_ = false;      ///< see `ban_file::contents`
+  bool may_have_obsolete_files_ = false;
   bool is_busy_ = false;
   std::string error_; ///< It is empty if the last operation has succeeded.
   std::deque<waiter> waiters_;

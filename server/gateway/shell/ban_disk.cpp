@@ -91,10 +91,12 @@ void compact_ban_file(const fs::path& path, const std::string& tracker, std::siz
   const auto directory = lock_directory(path.parent_path());
   std::ifstream file{path};
   if (!file) return require_of_disk(errno == ENOENT, path);
-  const auto rest = ban_file::compact(file, max_bytes, forgotten);
+  const auto rest = ban_file::compact(file, max_bytes, forgotten, tracker);
   if (!rest) throw std::runtime_error{path.string() + " cannot be read as a file of bans"};
   if (rest->empty()) return require_of_disk(::unlink(path.c_str()) == 0, path);
-  replace_ban_file(directory, path, ban_file::with_tracker(rest->lines, tracker) + rest->mistakes);
+  replace_ban_file(directory, path,
+                   ban_file::with_tracker(rest->lines, tracker) + rest->of_other_trackers
+                       + rest->mistakes);
 }
 
 /// Otherwise each former address would leave a file, whose records each start would load again.

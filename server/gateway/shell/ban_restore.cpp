@@ -6,7 +6,9 @@
 #include <filesystem>
 #include <fstream>
 #include <set>
+#include <sys/stat.h>
 #include <system_error>
+#include <unistd.h>
 
 namespace rollcall::gateway {
 
@@ -39,9 +41,35 @@ std::set<std::filesystem::path> find_other_ban_files(const engine& gateway, cons
   return found;
 }
 
+bool is_of_own_user_or_root(const struct stat& x) {
+  return x.st_uid == ::geteuid() || x.st_uid == 0;
+}
+
+/// Where no other user can write, only root can have given a file another owner, as from a backup.
+bool may_be_planted(const std::filesystem::path& path) {
+  struct stat file{}, directory{};
+  if (::lstat(path.c_str(), &file) != 0 || is_of_own_user_or_root(file)) return false;
+  return ::stat(path.parent_path().c_str(), &directory) != 0 || !is_of_own_user_or_root(directory)
+         || (directory.st_mode & (S_IWGRP | S_IWOTH)) != 0;
+}
+
+/// A group that may write, as with Kubernetes's fsGroup, is trusted with the gateway's own file.
+bool is_writable_by_all(const std::filesystem::path& directory) {
+  struct stat x{};
+  return ::stat(directory.c_str(), &x) == 0 && (x.st_mode & S_IWOTH) != 0;
+}
+
 /// Such a file may be another user's, so it does not stop the start.
 void adopt_other_ban_files(engine& gateway, ban_disk& disk) {
-  for (const auto& path : find_other_ban_files(gateway, disk, ban_file::is_of_cluster)) {
+  const auto others = find_other_ban_files(gateway, disk, ban_file::is_of_cluster);
+  for (const auto& path : others) {
+    if (may_be_planted(path)) {
+      gateway.warn(
+          fmt::format("the gateway starts without the bans in {}, which belongs to another "
+                      "user: if they are its own, make its user the owner of that file",
+                      path.string()));
+      continue;
+    }
     const auto why = read_saved_bans(path, [&](std::istream& file) {
       return gateway.banning.adopt(file, path.string(), disk.owner().tracker);
     });
@@ -52,6 +80,7 @@ void adopt_other_ban_files(engine& gateway, ban_disk& disk) {
                                "them: correct that, or remove the file",
                                path.string(), why));
   }
+  if (!others.empty()) gateway.banning.store().on_adopted();
 }
 
 void warn_of_other_ban_files(const engine& gateway, const ban_disk& disk) {
@@ -87,8 +116,11 @@ problem restore_saved_bans(engine& gateway, ban_disk& disk) {
   std::error_code error;
   const bool has_own_file = std::filesystem::exists(std::filesystem::status(path, error));
   if (has_own_file) {
-    const auto why = read_saved_bans(
-        path, [&](std::istream& file) { return gateway.banning.restore(file, path); });
+    if (may_be_planted(path) && is_writable_by_all(disk.path().parent_path()))
+      return unreadable("it belongs to another user, and everybody may write to its directory");
+    const auto why = read_saved_bans(path, [&](std::istream& file) {
+      return gateway.banning.restore(file, path, disk.owner().tracker);
+    });
     if (!why.empty()) return unreadable(why);
   } else if (error != std::errc::no_such_file_or_directory) {
     if (!gateway.options.state_directory.empty()) return unreadable(error.message());

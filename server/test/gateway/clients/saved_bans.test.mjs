@@ -3,7 +3,7 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
-import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
+import { appendFileSync, chmodSync, chownSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Program, freePort, member, metric, newStateDirectory, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
@@ -199,6 +199,55 @@ test("in a directory that was given, bans and lifts follow a gateway to another 
     assert.equal(await banned(a), "bob")
     await until(() => a.log.includes(first + " cannot be read"), "the warning")
   })
+})
+
+// Starts a gateway, and stops it after `use`.
+async function visit(t, directory, args, use) {
+  const a = await Program.start(["--name", "a", "--state-directory", directory, ...args])
+  t.after(() => a.kill())
+  return use(a).finally(() => a.kill())
+}
+
+test("the file of a former address is removed once later bans prove that its own have ended", async t => {
+  const directory = newStateDirectory(), day = 86_400_000, now = Date.now()
+  await visit(t, directory, [], a => ban(a, "ada"))
+  const former = `${directory}/${readdirSync(directory)[0]}`
+  await visit(t, directory, ["--http", "127.0.0.1:0"], a => ban(a, "bob"))
+  const latest = readdirSync(directory).map(x => `${directory}/${x}`).find(x => x !== former)
+  const line = (key, version) => JSON.stringify({ key, topic: "", version, until: version + day, kept_until: version + day }) + "\n"
+  writeFileSync(former, '{"rollcall_bans":1}\n' + line("old", now - 9 * day))
+  appendFileSync(latest, line("later", now - 2 * day))
+  await visit(t, directory, ["--http", "127.0.0.1:0"], async a => {
+    await until(() => !existsSync(former), "the removal")
+    assert.equal(await banned(a), "ada,bob")
+  })
+  assert.doesNotMatch(readFileSync(latest, "utf8"), /"old"/)
+})
+
+test("a file of another user counts only in a directory to which no other user can write", { skip: process.getuid() !== 0 }, async t => {
+  const directory = newStateDirectory(), own = ["--http", "127.0.0.1:0"]
+  await visit(t, directory, own, a => ban(a, "ada"))
+  chownSync(`${directory}/${readdirSync(directory)[0]}`, 4001, 4001)
+  chmodSync(directory, 0o1777)
+  await visit(t, directory, [], async a => {
+    assert.equal(await banned(a), "")
+    await until(() => a.log.includes("which belongs to another user"), "the warning")
+  })
+  await assert.rejects(visit(t, directory, own, banned), /it belongs to another user/)
+  chmodSync(directory, 0o755)
+  for (const args of [own, []]) assert.equal(await visit(t, directory, args, banned), "ada")
+})
+
+test("a gateway at another tracker's former address neither takes nor erases that tracker's bans", async t => {
+  const directory = newStateDirectory(), http = ["--http", `127.0.0.1:${await freePort()}`]
+  await visit(t, directory, [...http, "--tracker", "game"], a => ban(a, "cheater"))
+  const path = `${directory}/${readdirSync(directory)[0]}`
+  writeFileSync(path, " " + readFileSync(path, "utf8")) // The next ban rewrites an edited file.
+  await visit(t, directory, [...http, "--tracker", "chat"], async a => {
+    await ban(a, "troll")
+    assert.equal(await banned(a), "troll")
+  })
+  assert.equal(await visit(t, directory, ["--tracker", "game"], banned), "cheater")
 })
 
 test("a gateway names a file whose name was cut, and restores its bans after the step that it gives", async t => {

@@ -63,6 +63,20 @@ TEST_CASE("bans: a user who got in while the clock was ahead is expelled when it
   CHECK(b.warnings.back().contains("the clock has gone back"));
 }
 
+TEST_CASE("bans: a gateway warns of a new ban that has expired by its own clock") {
+  host behind{'a'}, b{'b'};
+  behind.meet(b);
+  b.meet(behind);
+  b.wall_clock = 6min;
+  for (const auto ttl : {7min, 0min, 5min}) {
+    CHECK(b.warnings.empty());
+    behind.logic->banning.submit({}, "ada", ttl);
+    for (auto* x : {&behind, &b}) x->advance(1s);
+    exchange_bans(behind, b);
+  }
+  CHECK(b.warnings.at(0).contains("had expired when it arrived"));
+}
+
 TEST_CASE("bans: those that looked expired reach a new gateway when the clock goes back") {
   host a{'a'}, b{'b'};
   a.logic->banning.submit({}, "ada", 1h);

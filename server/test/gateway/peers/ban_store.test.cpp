@@ -205,6 +205,27 @@ TEST_CASE_METHOD(gateway_with_file,
   for (auto* x : {&next_a, &next_b}) CHECK_FALSE(x->logic->is_banned({}, "ada"));
 }
 
+TEST_CASE("ban store: expired bans do not pile up if the gateway restarts more often than daily") {
+  const bool has_new_address = GENERATE(false, true);
+  std::string bytes{ban_file::header};
+  for (int day = 0; day < 20; ++day) {
+    gateway_with_file x;
+    x.a.wall_clock = day * 23h;
+    if (std::istringstream file{bytes}; has_new_address)
+      REQUIRE(x.a.logic->banning.adopt(file, "former", "lobby"));
+    else
+      x.restore(x.a, bytes);
+    for (int i = 0; i < 20; ++i) x.ban(std::to_string(100 * day + i), 24h);
+    bytes = x.a.file.bytes;
+  }
+  CHECK(std::ranges::count(bytes, '\n') < 20 * (has_new_address ? 7 : 16));
+  host ahead;
+  ahead.wall_clock = 10'000h;
+  gateway_with_file::restore(ahead, bytes);
+  ahead.advance(1min);
+  CHECK(ahead.logic->bans.count_in_force(19 * 23h) == 40);
+}
+
 TEST_CASE("ban store: a lift for which the list has no room is not called saved") {
   host a{'a', {.bans = 2}};
   std::vector<bool> unsaved;
