@@ -217,6 +217,10 @@ void room::send_changes(gatherer::changes changes) {
 }
 
 void room::flush_count() {
+  if (!summary_.was_counted)
+    context_.warn_once("a topic has more members than --max-listed, so its clients get "
+                       "presence_count, and a plain Presence no longer changes: handle that event, "
+                       "or raise --max-listed");
   drop_list();
   const bool has_too_many = pending_.size() > max_changes_in_count;
   auto changes = pending_.take();

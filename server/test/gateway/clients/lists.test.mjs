@@ -263,4 +263,5 @@ test("realtime-js is told when a channel is too large to list, and gets no prese
   for (const key of "abc") await a.ask("track", { as: "crowd", topic: "realtime:room", key })
   await until(() => watcher.system.length === 1, "the notice")
   assert.match(watcher.system[0].message, /--max-listed/)
+  await until(() => a.log.includes("more members than --max-listed"), "the warning")
 })
