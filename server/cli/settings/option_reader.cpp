@@ -282,10 +282,15 @@ std::string option_reader::read_unknown_variable(std::string_view name) {
   // ROLLCALL_TLS_CA_FILE means --tls-ca, although --jwt-ca-file is spelled more like it.
   const auto stem = std::string_view{flag}.substr(0, flag.rfind(file_suffix));
   const auto written = std::ranges::contains(names, stem) ? stem : std::string_view{flag};
-  const auto meant = flag == "help" ? std::string_view{} : nearest_name(written, names);
+  // Most providers call their keys JWKS, which is not spelled like any option.
+  const auto usual = flag.contains("jwks") ? std::string_view{"jwt-key-url"} : written;
+  const auto meant = flag == "help" ? std::string_view{} : nearest_name(usual, names);
   const auto variable = meant.empty() ? std::string{} : variable_of(meant);
   const auto* to = find_variable(variable);
-  if (to != nullptr && to->is_guard && flag.size() > longest_common_word)
+  // No guard takes such a value, so ROLLCALL_BACKEND_TOKEN is not meant as --backend-event.
+  const bool is_other_kind =
+      flag.ends_with("-token") || flag.ends_with("-dir") || flag.ends_with("-hash");
+  if (to != nullptr && to->is_guard && flag.size() > longest_common_word && !is_other_kind)
     return fmt::format("{} does not match any option, which could leave a check off: rename it to "
                        "{}, or remove it",
                        name, variable);

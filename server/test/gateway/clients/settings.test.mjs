@@ -59,6 +59,7 @@ test("a misspelt variable of a guard stops the start, unlike those of Kubernetes
   for (const [name, meant] of Object.entries({
     JWT_AUDIENCES: "JWT_AUDIENCE", AUDIENCE: "JWT_AUDIENCE", JWT_AUD: "JWT_AUDIENCE", JWT_ISSUERS: "JWT_ISSUER", JWT_SECRETS: "JWT_SECRET",
     JWT_KEY_PATH: "JWT_KEY", jwt_secret: "JWT_SECRET", BACKEND_EVENTS: "BACKEND_EVENT", META_CLAIMS: "META_CLAIM", CONFIG_FILE: "CONFIG", TLS_CRLS: "TLS_CRL",
+    JWKS_URL: "JWT_KEY_URL", JWT_JWKS_URL: "JWT_KEY_URL",
   })) {
     const { status, stderr } = run(["gateway"], { ["ROLLCALL_" + name]: secret })
     assert.match(stderr, new RegExp(`ROLLCALL_${name} does not match any option.*rename it to ROLLCALL_${meant},`))
@@ -68,7 +69,8 @@ test("a misspelt variable of a guard stops the start, unlike those of Kubernetes
   const ofService = name => Object.entries({
     SERVICE_HOST: address, SERVICE_PORT: "80", SERVICE_PORT_CONFIG: "80", PORT: url, PORT_80_TCP: url, PORT_80_TCP_ADDR: address, PORT_80_TCP_PROTO: "tcp",
   }).map(([end, value]) => [`${name}_${end}`, value])
-  const others = ["URL", "KEY", "TOKEN", "GATEWAY_URL", "BACKEND_URL", "VERSION", "ORIGINS", "TLS_CA_FILE", "HTTP_KEY_FILE"].map(x => ["ROLLCALL_" + x, "x"])
+  const others = ["URL", "KEY", "TOKEN", "GATEWAY_URL", "BACKEND_URL", "VERSION", "ORIGINS", "TLS_CA_FILE", "HTTP_KEY_FILE",
+    "BACKEND_TOKEN", "CONFIG_DIR", "CONFIG_HASH"].map(x => ["ROLLCALL_" + x, "x"])
   const { status, stderr } = run(["gateway"], Object.fromEntries([...["ROLLCALL", "ROLLCALL_CONFIG", "ROLLCALL_JWT_KEY"].flatMap(ofService), ...others]))
   assert.equal(status, 0, stderr)
 })
