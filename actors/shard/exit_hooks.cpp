@@ -81,7 +81,10 @@ public:
   }
 
   void actor_exited(const caf::error& reason, compat::executor*) override {
-    owner_.home->send_exited(actor_, static_cast<bool>(reason));
+    const bool is_orderly = !reason || code_of(reason) != errc::none // rollcall has ended it.
+                            || compat::is_caf_error(reason, caf::exit_reason::user_shutdown)
+                            || compat::is_caf_error(reason, caf::exit_reason::unreachable);
+    owner_.home->send_exited(actor_, !is_orderly);
   }
   bool matches(const token& what) override {
     return what.subtype == store::selector::token_type

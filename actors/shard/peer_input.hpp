@@ -34,7 +34,7 @@ public:
   void count_delivered(std::size_t messages, std::size_t bytes);
 
   std::atomic<std::uint64_t> dropped{0};
-  /// It is set while a quarter of `max_bytes` is used. The endpoint then slows the senders down.
+  /// It is set while three quarters of `max_bytes` are used. The endpoint then slows senders down.
   const std::shared_ptr<std::atomic<bool>> is_crowded = std::make_shared<std::atomic<bool>>(false);
   cluster::arrival_pacer pacer; ///< Only the shard uses it.
 

@@ -66,10 +66,7 @@ expected<track_reply> shard::track_actor(const Message& call,
 /// Adds the track to the open batch.
 expected<ref> shard::track(const cluster::op_track& what, const meta& data, bool is_claim,
                            std::optional<std::uint64_t> since_us) {
-  if (!home_->only_shard() && home_->shard_of(what.topic) != number_)
-    return reject_track(make_error(errc::bad_topic,
-                                   "another shard has this topic: send the message "
-                                   "to the tracker, or to shard_for(topic)"));
+  if (auto refusal = check_owns(what.topic)) return reject_track(std::move(refusal));
   auto actions = is_claim ? step(cluster::op_claim{what, wall_now_us(), since_us}) : step(what);
   if (is_claim && since_us && actions.code == errc::already_tracked) {
     batch_.add_track(std::move(actions), data); // This ends the batch.
@@ -137,9 +134,8 @@ std::list<cluster::arrival> shard::take_arrivals() {
     const auto receivers = [this](std::string_view topic) {
       return takes_all_input_ ? 0 : parts_->dispatches.local_receivers(topic);
     };
-    arrivals = pacer.admit(std::move(arrivals), receivers, [this](const std::string& node) {
-      return !takes_all_input_ && memory_->driver.input().has_messages(node);
-    });
+    const bool is_delivering = !takes_all_input_ && memory_->driver.input().is_delivering();
+    arrivals = pacer.admit(std::move(arrivals), receivers, is_delivering);
   }
   if (!arrivals.empty()) note_lag(running_now() - arrivals.front().at);
   return arrivals;

@@ -1,8 +1,9 @@
-// Keeps the broadcasts of a peer from occupying a shard.
+// Keeps the broadcasts of its peers from occupying a shard.
 //
 // A short message can have thousands of receivers. So the inbox gets only a bounded number of
-// deliveries from each link at a time, and heartbeats and calls have their turn in between. The
-// rest of that link's input waits here in its order, as it would on a slow link.
+// deliveries at a time, and heartbeats and calls have their turn in between. The rest of the input
+// waits here in the order of its arrival, so a user's leave on one node never passes her join on
+// another.
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
@@ -23,25 +24,18 @@ public:
   static constexpr std::size_t max_deliveries = 262'144;
 
   using receiver_count = std::function<std::size_t(std::string_view topic)>;
-  /// Returns true if the inbox has undelivered messages of that node.
-  using is_undelivered = std::function<bool(const std::string& node)>;
 
-  /// Returns what the inbox may take now, of the new arrivals and of those that wait.
-  std::list<arrival> admit(std::list<arrival>, const receiver_count&, const is_undelivered&);
-  /// Returns true if `admit` would return more.
-  bool can_continue(const is_undelivered&) const;
-  /// Returns true if `admit` may be skipped.
-  bool empty() const noexcept { return links_.empty(); }
+  /// Returns what the inbox may take now, of the arrivals that wait and of the new ones.
+  /// `is_delivering`: see `inbox::is_delivering`.
+  std::list<arrival> admit(std::list<arrival>, const receiver_count&, bool is_delivering);
+  bool empty() const noexcept { return waiting_.empty(); }
 
 private:
-  struct link {
-    std::size_t deliveries = 0; ///< They were admitted since the inbox last had none.
-    std::list<arrival> waiting;
-  };
+  bool admits_first(const receiver_count&, std::list<arrival>& admitted);
 
-  static void take(link&, const receiver_count&, std::list<arrival>& admitted);
-
-  std::map<std::string, link> links_;
+  std::list<arrival> waiting_;
+  std::map<std::string, std::size_t> senders_; ///< Those of `waiting_`, with their counts.
+  std::size_t deliveries_ = 0;                 ///< Of the current turn.
 };
 
 } // namespace rollcall::cluster

@@ -137,6 +137,13 @@ bool dispatch_order::holds(const std::string& node) const {
   return found != senders_.end() && !found->second.messages.empty();
 }
 
+std::vector<std::string> dispatch_order::held_senders() const {
+  std::vector<std::string> nodes;
+  for (const auto& [node, queue] : senders_)
+    if (!queue.messages.empty()) nodes.push_back(node);
+  return nodes;
+}
+
 bool dispatch_order::holds(const std::string& node, std::string_view topic) {
   if (!holds(node)) return false;
   auto& queue = senders_.at(node);

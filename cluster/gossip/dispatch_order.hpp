@@ -93,6 +93,7 @@ public:
   };
   released release(instant now);
   bool holds(const std::string& node) const;
+  std::vector<std::string> held_senders() const;
   /// Returns true if that node has a held message to the topic.
   bool holds(const std::string& node, std::string_view topic);
   /// Returns true if a message of that node is held although this shard shows what preceded it.

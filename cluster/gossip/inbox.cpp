@@ -39,10 +39,11 @@ void inbox::add(std::list<arrival> arrivals) {
   waiting_.splice(waiting_.end(), arrivals);
 }
 
-bool inbox::has_messages(const std::string& node) const {
-  return order_.holds(node) || std::ranges::any_of(waiting_, [&](const arrival& x) {
-           return x.what == arrival::kind::messages && x.from == node;
-         });
+bool inbox::is_delivering() const {
+  if (const auto senders = order_.held_senders(); !senders.empty())
+    return std::ranges::all_of(senders,
+                               std::bind_front(&dispatch_order::awaits_other_shard, &order_));
+  return std::ranges::contains(waiting_, arrival::kind::messages, &arrival::what);
 }
 
 void inbox::note_backlog(std::size_t diffs, instant wait, instant now) noexcept {

@@ -62,8 +62,8 @@ public:
 
   const dispatch_order& order() const noexcept { return order_; }
   void add(std::list<arrival>);
-  /// Returns true if messages of that node are not delivered yet.
-  bool has_messages(const std::string& node) const;
+  /// Returns true if it has undelivered messages, and none of them waits for further input.
+  bool is_delivering() const;
   /// Reports a subscriber's backlog: its number of diffs, and how long one of them has waited.
   void note_backlog(std::size_t diffs, instant wait, instant now) noexcept;
   /// The next `serve` does not wait for the end of the window.

@@ -4,6 +4,20 @@
 
 using namespace fixture;
 
+TEST_CASE("a shard rejects a track in the topic of another shard") {
+  using namespace rollcall;
+  test_system system;
+  const auto lobby = system.started({.pool_size = 2});
+  const auto other = lobby.shard(lobby.shard(0) == lobby.shard_for("room") ? 1 : 0);
+  const auto who = system.idle().address();
+  auto& home = system.get();
+  CHECK(code(ask<track_reply>(home, other, track_msg{who, "room", "ada"})) == errc::bad_topic);
+  CHECK(code(ask<track_many_reply>(home, other, track_many_msg{who, "room", {"ada"}}))
+        == errc::bad_topic);
+  CHECK(code(ask<lease_reply>(home, other, track_lease_msg{"room", "ada", {}, 60'000}))
+        == errc::bad_topic);
+}
+
 TEST_CASE("list, get_by_key and count show the results of track, update and untrack") {
   test_system system;
   auto t = system.started({.name = "lobby"});

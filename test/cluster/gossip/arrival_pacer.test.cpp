@@ -6,7 +6,7 @@
 namespace rollcall::cluster {
 namespace {
 
-/// Two messages to any topic use up a link's turn.
+/// Two messages to any topic use up a turn.
 struct paced_input {
   static arrival batch(const std::string& from, std::string_view letters) {
     arrival result{arrival::kind::messages, instant{0}, from, {}, "*"};
@@ -19,7 +19,7 @@ struct paced_input {
   std::string admit(std::list<arrival> fresh = {}) {
     const auto receivers = [](std::string_view) { return arrival_pacer::max_deliveries / 2; };
     std::string text;
-    for (const auto& one : pacer.admit(std::move(fresh), receivers, is_in_inbox)) {
+    for (const auto& one : pacer.admit(std::move(fresh), receivers, is_delivering)) {
       text += (text.empty() ? "" : " ") + one.from + one.stamp;
       if (one.what == arrival::kind::link_receiving) text += "~";
       for (const auto& message : split_dispatches(one.bytes)) text += message.content;
@@ -28,23 +28,19 @@ struct paced_input {
   }
 
   arrival_pacer pacer;
-  bool has_undelivered = false;
-  arrival_pacer::is_undelivered is_in_inbox = [this](const auto&) { return has_undelivered; };
+  bool is_delivering = false;
 };
 
-TEST_CASE_METHOD(paced_input, "arrival_pacer: a link keeps its order, and delays no other link") {
-  CHECK(admit({batch("a", "123"), frame("a"), batch("b", "1"), frame("b"), batch("a", "45")})
-        == "a*12 b*1 b");
-  has_undelivered = true;
-  CHECK_FALSE(pacer.can_continue(is_in_inbox));
-  CHECK(admit({frame("a"), frame("b")}) == "b");
-  has_undelivered = false;
-  CHECK(pacer.can_continue(is_in_inbox));
-  CHECK(admit() == "a~ a3 a a*4");
-  CHECK(admit() == "a~ a5 a");
-  CHECK_FALSE(pacer.can_continue(is_in_inbox));
-  CHECK(admit().empty());
+TEST_CASE_METHOD(paced_input, "arrival_pacer: the input keeps its order, and its senders stay up") {
+  CHECK(admit({frame("b"), batch("a", "123"), frame("a"), batch("b", "1"), batch("a", "45")})
+        == "b a*12");
+  is_delivering = true;
+  CHECK(admit({frame("c")}).empty());
+  is_delivering = false;
+  CHECK(admit() == "a~ b~ c~ a3 a b*1");
+  CHECK(admit() == "a~ c~ a*45 c");
   CHECK(pacer.empty());
+  CHECK(admit().empty());
 }
 
 } // namespace

@@ -96,6 +96,7 @@ TEST_CASE_METHOD(handover, "sticky: jobs that wait leave room for the other IDs"
 
 TEST_CASE_METHOD(handover, "sticky: an ID does not wait for a worker that has crashed") {
   begin(1);
+  if (GENERATE(false, true)) tell_former(caf::close_atom_v);
   caf::anon_send_exit(former(), caf::exit_reason::kill);
   net.advance(1s);
   submit(0, 1);
@@ -108,6 +109,15 @@ TEST_CASE_METHOD(handover, "sticky: an ID does not wait for a worker that has cr
     net.advance(1s);
     CHECK(results == std::map<errc, int>{{errc::none, 2}});
   }
+}
+
+TEST_CASE_METHOD(handover, "a job that a worker has passed on outlasts its orderly exit") {
+  begin(1);
+  caf::anon_send_exit(former(), caf::exit_reason::user_shutdown);
+  net.advance(1min);
+  open.front().deliver(std::uint64_t{0});
+  net.advance(1s);
+  CHECK(results == std::map<errc, int>{{errc::none, 1}});
 }
 
 } // namespace
