@@ -119,6 +119,7 @@ TEST_CASE_METHOD(gateway_with_file, "ban store: a rewrite keeps the bans that on
   ahead.a.wall_clock = 1000h;
   restore(ahead.a, a.file.bytes);
   ahead.ban("bob", 1min); // It is forgotten, although it ends later than the ban of ada.
+  ahead.a.advance(timing::ban_sweep); // Its hold begins, so that the same rewrite drops it.
   for (int i = 0; i < 2; ++i) {
     ahead.a.wall_clock += 1h;
     ahead.a.advance(1h);
