@@ -193,8 +193,7 @@ std::string check_meaning(const access_rule& rule) {
       || any_pattern(
           [](const auto& x) { return std::ranges::any_of(x.claims, is_editable_by_users); }))
     return "users can edit their user_metadata, and so give themselves these permissions: store "
-           "the "
-           "value in app_metadata, and use that claim";
+           "the value in app_metadata, and use that claim";
   return {};
 }
 
