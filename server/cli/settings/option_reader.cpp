@@ -289,7 +289,8 @@ std::string option_reader::read_unknown_variable(std::string_view name) {
   const auto* to = find_variable(variable);
   // No guard takes such a value, so ROLLCALL_BACKEND_TOKEN is not meant as --backend-event.
   const bool is_other_kind =
-      flag.ends_with("-token") || flag.ends_with("-dir") || flag.ends_with("-hash");
+      (flag.ends_with("-token") || flag.ends_with("-dir") || flag.ends_with("-hash"))
+      && !usual.starts_with("jwt-") && !usual.starts_with("tls-");
   if (to != nullptr && to->is_guard && flag.size() > longest_common_word && !is_other_kind)
     return fmt::format("{} does not match any option, which could leave a check off: rename it to "
                        "{}, or remove it",

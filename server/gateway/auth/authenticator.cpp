@@ -57,6 +57,7 @@ admission authenticator::ask_application(credentials who, const grant& of_token)
     return awaits_keys{"the application could not decide: try again"};
   auto* rights = std::get_if<grant>(&decided);
   if (rights == nullptr) return std::get<std::string>(std::move(decided));
+  if (rights->guest) rights->subject.reset();
   if (!rights->subject && !rights->everything && !rights->guest) {
     rights->subject = of_token.subject;
     rights->guest = of_token.guest;

@@ -24,6 +24,10 @@ std::optional<ban_file::contents> ban_exchange::read_file(std::istream& file, st
 bool ban_exchange::restore(std::istream& file, std::string_view path, std::string_view tracker) {
   const auto contents = read_file(file, path, tracker);
   if (!contents) return false;
+  const auto now = context_.env.wall_time();
+  if (std::ranges::any_of(contents->skipped, [now](const auto& x) { return x.first > now; }))
+    context_.warn("the gateway starts without the bans of another tracker in " + std::string{path}
+                  + ": if you have renamed the tracker, repeat them");
   store_.on_restored(*contents);
   on_list_changed();
   return true;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <set>
@@ -41,15 +42,27 @@ std::set<std::filesystem::path> find_other_ban_files(const engine& gateway, cons
   return found;
 }
 
-bool is_of_own_user_or_root(const struct stat& x) {
-  return x.st_uid == ::geteuid() || x.st_uid == 0;
+/// A volume may map owners, as NFS does with root_squash. So only a new file shows the own user.
+uid_t own_user_in(const std::filesystem::path& directory) {
+  auto probe = (directory / "owner-XXXXXX").string();
+  struct stat x{};
+  x.st_uid = ::geteuid();
+  if (const int file = ::mkstemp(probe.data()); file >= 0) {
+    ::fstat(file, &x);
+    ::close(file);
+    ::unlink(probe.c_str());
+  }
+  return x.st_uid;
 }
 
 /// Where no other user can write, only root can have given a file another owner, as from a backup.
 bool may_be_planted(const std::filesystem::path& path) {
+  const auto is_trusted = [&path](const struct stat& x) {
+    return x.st_uid == ::geteuid() || x.st_uid == 0 || x.st_uid == own_user_in(path.parent_path());
+  };
   struct stat file{}, directory{};
-  if (::lstat(path.c_str(), &file) != 0 || is_of_own_user_or_root(file)) return false;
-  return ::stat(path.parent_path().c_str(), &directory) != 0 || !is_of_own_user_or_root(directory)
+  if (::lstat(path.c_str(), &file) != 0 || is_trusted(file)) return false;
+  return ::stat(path.parent_path().c_str(), &directory) != 0 || !is_trusted(directory)
          || (directory.st_mode & (S_IWGRP | S_IWOTH)) != 0;
 }
 

@@ -246,6 +246,7 @@ test("a gateway at another tracker's former address neither takes nor erases tha
   await visit(t, directory, [...http, "--tracker", "chat"], async a => {
     await ban(a, "troll")
     assert.equal(await banned(a), "troll")
+    await until(() => a.log.includes("without the bans of another tracker"), "the warning")
   })
   assert.equal(await visit(t, directory, ["--tracker", "game"], banned), "cheater")
 })

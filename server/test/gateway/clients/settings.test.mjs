@@ -59,7 +59,7 @@ test("a misspelt variable of a guard stops the start, unlike those of Kubernetes
   for (const [name, meant] of Object.entries({
     JWT_AUDIENCES: "JWT_AUDIENCE", AUDIENCE: "JWT_AUDIENCE", JWT_AUD: "JWT_AUDIENCE", JWT_ISSUERS: "JWT_ISSUER", JWT_SECRETS: "JWT_SECRET",
     JWT_KEY_PATH: "JWT_KEY", jwt_secret: "JWT_SECRET", BACKEND_EVENTS: "BACKEND_EVENT", META_CLAIMS: "META_CLAIM", CONFIG_FILE: "CONFIG", TLS_CRLS: "TLS_CRL",
-    JWKS_URL: "JWT_KEY_URL", JWT_JWKS_URL: "JWT_KEY_URL",
+    TLS_CRL_DIR: "TLS_CRL", JWKS_DIR: "JWT_KEY_URL", JWKS_URL: "JWT_KEY_URL", JWT_JWKS_URL: "JWT_KEY_URL",
   })) {
     const { status, stderr } = run(["gateway"], { ["ROLLCALL_" + name]: secret })
     assert.match(stderr, new RegExp(`ROLLCALL_${name} does not match any option.*rename it to ROLLCALL_${meant},`))
