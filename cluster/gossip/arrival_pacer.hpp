@@ -29,6 +29,7 @@ public:
   /// `is_delivering`: see `inbox::is_delivering`.
   std::list<arrival> admit(std::list<arrival>, const receiver_count&, bool is_delivering);
   bool empty() const noexcept { return waiting_.empty(); }
+  instant waits_since() const noexcept { return empty() ? instant::max() : waiting_.front().at; }
 
 private:
   bool admits_first(const receiver_count&, std::list<arrival>& admitted);

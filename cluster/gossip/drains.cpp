@@ -141,12 +141,17 @@ void drains::end_lease(peer_life& life) {
 
 void drains::check_leases() {
   if (!ctx_.deadlines.take_if_due(due::lease, ctx_.now)) return;
-  const auto over = [&](instant until) {
+  const auto own_is_over = [&](instant until) {
     if (until > ctx_.now) ctx_.deadlines.set_no_later_than(due::lease, until);
     return until <= ctx_.now;
   };
-  if (drain_ && !drained_) drained_ = over(*drain_);
-  if (drain_) over(*drain_wait_ends_);
+  if (drain_ && !drained_) drained_ = own_is_over(*drain_);
+  if (drain_) own_is_over(*drain_wait_ends_);
+  const auto over = [&](instant until) {
+    if (until <= ctx_.heard_until()) return true;
+    ctx_.deadlines.set_no_later_than(due::lease, ctx_.check_time(until));
+    return false;
+  };
   for (auto& [name, p] : ctx_.peers) {
     if (!p.life || !p.life->lease || p.life->lease_over) continue;
     if (over(*p.life->lease)) end_lease(*p.life);

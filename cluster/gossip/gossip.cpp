@@ -268,6 +268,8 @@ actions gossip::step(const event& ev, instant now) {
   return todo;
 }
 void gossip::publish() { impl_->ctx_.st.publish(); }
+void gossip::set_waiting_input(instant since) noexcept { impl_->ctx_.input_waits_since = since; }
+
 void gossip::set_frozen_time(instant total, instant grace) noexcept {
   impl_->ctx_.frozen_time = total;
   impl_->ctx_.grace_after_freeze = grace;

@@ -303,6 +303,9 @@ public:
   /// Says how much time `now` has left out so far. Peers are told the rest of a drain in real time.
   /// After a freeze, a drain lasts for its real rest, or for up to `grace` if that is longer.
   void set_frozen_time(instant total, instant grace) noexcept;
+  /// Input that has arrived since then is not taken yet. It may have the joins of users who have
+  /// moved, so no later grace or drain ends.
+  void set_waiting_input(instant since) noexcept;
   /// Returns processed actions so that the next step reuses their buffers.
   void take_back(actions) noexcept;
 

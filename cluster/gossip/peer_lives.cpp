@@ -98,14 +98,14 @@ void peer_lives::check_graces() {
     const auto i = next++;
     auto& p = i->second;
     const auto forget_at = when_to_forget(p, ctx_.now);
-    if (forget_at && *forget_at <= ctx_.now) {
+    if (forget_at && *forget_at <= ctx_.heard_until()) {
       // It is not final, since a node whose endpoint has restarted lists no tracker for a moment.
       drop(i, false, leave_reason::node_down);
       continue;
     }
-    if (alive_.grace_over(p.link, ctx_.now) && p.up()) hide(p);
+    if (alive_.grace_over(p.link, ctx_.heard_until()) && p.up()) hide(p);
     for (const auto time : {p.link.deadline, forget_at})
-      if (time) ctx_.deadlines.set_no_later_than(due::grace, *time);
+      if (time) ctx_.deadlines.set_no_later_than(due::grace, ctx_.check_time(*time));
   }
 }
 

@@ -55,6 +55,13 @@ public:
   instant now{0};
   instant frozen_time{0};
   instant grace_after_freeze{0};
+  instant input_waits_since = instant::max(); ///< See `gossip::set_waiting_input`.
+  /// Returns the time up to which the input has been taken.
+  instant heard_until() const noexcept { return std::min(now, input_waits_since); }
+  /// Returns when to check a deadline that counts only once the input up to it has been taken.
+  instant check_time(instant deadline) const noexcept {
+    return deadline > heard_until() && deadline <= now ? now + millis{50} : deadline;
+  }
   /// Returns `now` with the freezes of this process, which the peers have counted.
   instant real_now() const noexcept { return now + frozen_time; }
   actions out;

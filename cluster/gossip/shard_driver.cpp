@@ -28,6 +28,7 @@ actions shard_driver::step(const event& input) {
   host_->before_step(input);
   const auto at = host_->now();
   machine_->set_frozen_time(host_->frozen_time(), host_->grace_after_freeze());
+  machine_->set_waiting_input(host_->input_waits_since());
   is_mid_step_ = true;
   auto did = machine_->step_unpublished(input, at);
   is_mid_step_ = false;

@@ -28,6 +28,8 @@ public:
   virtual instant now() = 0;
   /// Returns how far `now` is behind the steady clock, because this process was frozen.
   virtual instant frozen_time() { return instant{0}; }
+  /// Returns the time of the first arrival that `take_arrivals` has kept back.
+  virtual instant input_waits_since() { return instant::max(); }
   /// Returns how long a drain that has ended during a freeze may last after it.
   virtual instant grace_after_freeze() { return instant{0}; }
   virtual std::uint64_t wall_us() = 0;

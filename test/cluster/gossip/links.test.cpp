@@ -50,6 +50,14 @@ TEST_CASE("with link_grace a replica is down if its link is not back in time") {
     g.step(link_up{"b"}, 509ms);
     CHECK_FALSE(has(g.step(timer_due{}, 510ms), tracker_event_kind::replica_down));
   }
+  SECTION("not before the shard has taken the input that arrived in that time") {
+    g.set_waiting_input(100ms);
+    const auto did = g.step(timer_due{}, 510ms);
+    CHECK_FALSE(has(did, tracker_event_kind::replica_down));
+    REQUIRE(did.wake_at > 510ms);
+    g.set_waiting_input(510ms);
+    CHECK(has(g.step(timer_due{}, *did.wake_at), tracker_event_kind::replica_down));
+  }
   SECTION("a machine that was suspended meanwhile starts the grace again") {
     auto did = g.step(timer_due{}, 60'000ms);
     CHECK_FALSE(has(did, tracker_event_kind::replica_down));
