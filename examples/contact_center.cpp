@@ -66,7 +66,8 @@ caf::behavior router(actor* self, const rc::tracker& lobby) {
           .then([](const rc::dispatch_reply&) {}, fail);
     };
     for (const auto& one : agents) {
-      if (!one.second.front().value.customer.empty() || !is_available(one)) continue;
+      const auto& state = one.second.front();
+      if (state.error || !state.value.customer.empty() || !is_available(one)) continue;
       const auto next = std::find_if(queue.begin(), queue.end(), is_available);
       if (next == queue.end()) return;
       tell("agents", one.first, next->first);
@@ -80,7 +81,8 @@ caf::behavior wallboard(actor* self, const rc::tracker& lobby) {
   return {[=](const rc::diff_msg& diff) mutable {
     for (const auto& key : agents.apply(diff)) {
       const auto found = agents.find(key);
-      const auto chat = found == agents.end() ? "gone" : found->second.front().value.customer;
+      const bool is_known = found != agents.end() && !found->second.front().error;
+      const auto chat = is_known ? found->second.front().value.customer : "gone";
       fmt::print("{}: {}\n", key, chat.empty() ? "free" : chat);
     }
   }};

@@ -29,8 +29,6 @@ namespace rollcall {
 
 namespace detail {
 
-/// Returns the meta with the fields that only `defaults` has, also in nested maps.
-meta with_defaults(const meta&, const meta& defaults);
 void warn_of_undecoded(const presence&, const caf::error&);
 
 } // namespace detail
@@ -46,7 +44,7 @@ public:
   struct entry {
     pid who;
     rollcall::ref ref;
-    T value{}; ///< A field that the meta lacks has its default. Otherwise an error gives `T{}`.
+    T value{};          ///< It is `T{}` if there is an error.
     caf::error error{}; ///< It is set if the meta is no `T`, and says why.
   };
 
@@ -151,11 +149,7 @@ private:
       auto value = joined.meta.view().template as<T>();
       if (value) return {joined.who, joined.ref, std::move(*value)};
       if (!std::exchange(has_warned, true)) detail::warn_of_undecoded(joined, value.error());
-      entry result{joined.who, joined.ref, T{}, std::move(value.error())};
-      // During a deploy, the metas of the old nodes lack the fields that `T` has gained.
-      if (const auto all = detail::with_defaults(joined.meta, meta::from(T{})); all != joined.meta)
-        if (auto known = all.view().template as<T>()) result.value = std::move(*known);
-      return result;
+      return {joined.who, joined.ref, T{}, std::move(value.error())};
     }
   }
 

@@ -129,16 +129,14 @@ TEST_CASE_METHOD(three_nodes, "a live topic decodes each meta once, and names th
   CHECK(keys_of(game) == strings{"ada", "eve"});
 }
 
-TEST_CASE_METHOD(three_nodes, "a live topic reads the metas of a struct that has gained a field") {
+TEST_CASE_METHOD(three_nodes,
+                 "a live topic logs once that its struct has a field which the metas lack") {
   const notice_log notices;
   enter("b", "game", "ada", meta::from(score{7}));
   enter("b", "game", "bob", meta::from(score{8}));
   const auto game = watch<rated_score>("game");
   REQUIRE(net.run_until([&] { return game.is_ready(); }));
-  const auto& ada = game.find("ada")->second.front();
-  CHECK(ada.value.points == 7);
-  CHECK(ada.value.stars == 3);
-  CHECK(code_of(ada.error) == errc::bad_meta);
+  CHECK(code_of(game.find("ada")->second.front().error) == errc::bad_meta);
   CHECK(notices.count("misuse", "cannot decode a meta in game") == 1);
 }
 
