@@ -81,8 +81,7 @@ public:
   }
 
   void actor_exited(const caf::error& reason, compat::executor*) override {
-    const bool is_orderly = !reason || code_of(reason) != errc::none // rollcall has ended it.
-                            || compat::is_caf_error(reason, caf::exit_reason::user_shutdown)
+    const bool is_orderly = !reason || compat::is_caf_error(reason, caf::exit_reason::user_shutdown)
                             || compat::is_caf_error(reason, caf::exit_reason::unreachable);
     owner_.home->send_exited(actor_, !is_orderly);
   }

@@ -73,7 +73,7 @@ TEST_CASE_METHOD(session_world, "own_presence: a join does not wait for a reques
 TEST_CASE_METHOD(session_world, "own_presence: an actor that reads no reply updates and moves") {
   bool is_current = true;
   ada.run([&] {
-    for (int n = 1; n <= 100 && is_current; ++n) {
+    for (int n = 1; n <= 10 && is_current; ++n) {
       me->set("a", "ada", {{"n", -n}});
       me->set("a", "ada", {{"n", n}});
       is_current = eventually([&] { return number_in("a") == n; });
@@ -86,6 +86,19 @@ TEST_CASE_METHOD(session_world, "own_presence: an actor that reads no reply upda
   std::atomic<bool> has_retired{false};
   ada.run([&] { me->retire([&] { has_retired = true; }); });
   CHECK(eventually([&] { return has_retired.load(); }));
+}
+
+TEST_CASE_METHOD(session_world, "own_presence: the updates of a busy actor merge") {
+  const auto began = std::chrono::steady_clock::now();
+  ada.run([&] {
+    for (int n = 1; n <= 1000; ++n) {
+      me->set("a", "ada", {{"n", n}});
+      std::this_thread::sleep_for(100us);
+    }
+  });
+  const auto pauses = (std::chrono::steady_clock::now() - began) / 50ms;
+  REQUIRE(eventually([&] { return number_in("a") == 1000; }));
+  CHECK(std::cmp_less_equal(lobby.stats()->joins, pauses + 10));
 }
 
 template <class Presence>

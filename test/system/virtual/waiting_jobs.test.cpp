@@ -97,7 +97,10 @@ TEST_CASE_METHOD(handover, "sticky: jobs that wait leave room for the other IDs"
 TEST_CASE_METHOD(handover, "sticky: an ID does not wait for a worker that has crashed") {
   begin(1);
   if (GENERATE(false, true)) tell_former(caf::close_atom_v);
-  caf::anon_send_exit(former(), caf::exit_reason::kill);
+  if (GENERATE(false, true))
+    caf::anon_send_exit(former(), caf::exit_reason::kill);
+  else // An actor exits like this if it has no error handler for its own request.
+    compat::anon_send(former(), caf::make_error(caf::sec::request_timeout));
   net.advance(1s);
   submit(0, 1);
   SECTION("its job fails") {
@@ -109,6 +112,18 @@ TEST_CASE_METHOD(handover, "sticky: an ID does not wait for a worker that has cr
     net.advance(1s);
     CHECK(results == std::map<errc, int>{{errc::none, 2}});
   }
+}
+
+TEST_CASE_METHOD(handover, "sticky: a long wait for the former worker is logged") {
+  begin(1);
+  tell_former(caf::close_atom_v);
+  submit(0, 1);
+  net.advance(5s);
+  CHECK(notices.count("wait for the former worker") == 0);
+  net.advance(1min);
+  CHECK(notices.count("wait for the former worker") == 1);
+  tell_former(caf::ok_atom_v);
+  CHECK(results == std::map<errc, int>{{errc::none, 2}});
 }
 
 TEST_CASE_METHOD(handover, "a job that a worker has passed on outlasts its orderly exit") {
