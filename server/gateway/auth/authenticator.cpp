@@ -57,14 +57,14 @@ admission authenticator::ask_application(credentials who, const grant& of_token)
     return awaits_keys{"the application could not decide: try again"};
   auto* rights = std::get_if<grant>(&decided);
   if (rights == nullptr) return std::get<std::string>(std::move(decided));
+  const auto user = rights->subject ? rights->subject : of_token.subject;
   if (rights->guest) rights->subject.reset();
   if (!rights->subject && !rights->everything && !rights->guest) {
     rights->subject = of_token.subject;
     rights->guest = of_token.guest;
   }
   // Without a subject, no later check could tell in which topics she is banned.
-  if (!rights->subject && of_token.subject && has_ban && has_ban(*of_token.subject))
-    return std::string{ban_list::message};
+  if (!rights->subject && user && has_ban && has_ban(*user)) return std::string{ban_list::message};
   if (!rights->expires) rights->expires = of_token.expires;
   if (rights->claims.view().size() == 0) rights->claims = of_token.claims;
   return std::move(*rights);

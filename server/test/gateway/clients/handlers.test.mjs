@@ -182,8 +182,10 @@ test("a grant without a subject hides the token's user, but does not free her fr
   for (const path of ["/api/bans/bob", "/api/topics/room/bans/eve"])
     assert.equal((await ask(a, "PUT", path, { ttl: "1h" }, bearer(jwt("admin")))).status, 202)
   assert.equal((await ask(a, "DELETE", "/api/bans/bob", undefined, bearer(jwt("bob")))).status, 401)
-  await a.ask("authorize", { grant: guest })
-  assert.match((await ask(a, "GET", "/api/topics/room", undefined, bearer(jwt("eve")))).message, /banned/)
+  for (const [subject, caller] of [[undefined, "eve"], ["eve", "ada"]]) {
+    await a.ask("authorize", { grant: { ...guest, subject } })
+    assert.match((await ask(a, "GET", "/api/topics/room", undefined, bearer(jwt(caller)))).message, /banned/)
+  }
 })
 
 test("Supabase's anon key stays a guest's, whatever permissions the handlers give it", async t => {
