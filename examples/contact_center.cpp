@@ -82,7 +82,7 @@ caf::behavior wallboard(actor* self, const rc::tracker& lobby) {
     for (const auto& key : agents.apply(diff)) {
       const auto found = agents.find(key);
       const bool is_known = found != agents.end() && !found->second.front().error;
-      const auto chat = is_known ? found->second.front().value.customer : "gone";
+      const auto chat = is_known ? found->second.front().value.customer : "unavailable";
       fmt::print("{}: {}\n", key, chat.empty() ? "free" : chat);
     }
   }};

@@ -93,6 +93,7 @@ void peer_lives::on(const link_receiving& e) {
 }
 
 void peer_lives::check_graces() {
+  const auto due_at = ctx_.deadlines.at(due::grace).value_or(ctx_.now);
   if (!ctx_.deadlines.take_if_due(due::grace, ctx_.now)) return;
   for (auto next = ctx_.peers.begin(); next != ctx_.peers.end();) {
     const auto i = next++;
@@ -103,7 +104,11 @@ void peer_lives::check_graces() {
       drop(i, false, leave_reason::node_down);
       continue;
     }
-    if (alive_.grace_over(p.link, ctx_.heard_until()) && p.up()) hide(p);
+    if (const auto end = p.link.deadline; end && *end <= ctx_.heard_until()) {
+      // A check that was put off for the input is not late, and so starts no new grace.
+      const auto put_off = std::max(due_at - *end, instant{0});
+      if (alive_.grace_over(p.link, ctx_.now - put_off) && p.up()) hide(p);
+    }
     for (const auto time : {p.link.deadline, forget_at})
       if (time) ctx_.deadlines.set_no_later_than(due::grace, ctx_.check_time(*time));
   }

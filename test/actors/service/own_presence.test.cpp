@@ -88,6 +88,28 @@ TEST_CASE_METHOD(session_world, "own_presence: an actor that reads no reply upda
   CHECK(eventually([&] { return has_retired.load(); }));
 }
 
+TEST_CASE("own_presence: a busy actor does not depend on the shards of other topics") {
+  test_system system;
+  const auto lobby = system.started({.pool_size = 2});
+  puppet ada{system.get()};
+  for (const auto* const topic : {"a", "b", "c", "d"}) {
+    const auto busy = stall(lobby.shard(lobby.shard(0) == lobby.shard_for(topic) ? 1 : 0));
+    bool is_current = true;
+    ada.run([&] {
+      const own_presence me{ada.self, lobby};
+      for (int n = 1; n <= 8 && is_current; ++n) {
+        const rollcall::meta data{{"n", n}};
+        me.set(topic, "ada", data);
+        is_current = eventually([&] {
+          const auto all = lobby.list(topic).to_vector();
+          return !all.empty() && all.front().meta == data;
+        });
+      }
+    });
+    CHECK(is_current);
+  }
+}
+
 TEST_CASE_METHOD(session_world, "own_presence: the updates of a busy actor merge") {
   const auto began = std::chrono::steady_clock::now();
   ada.run([&] {

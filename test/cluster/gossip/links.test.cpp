@@ -52,11 +52,15 @@ TEST_CASE("with link_grace a replica is down if its link is not back in time") {
   }
   SECTION("not before the shard has taken the input that arrived in that time") {
     g.set_waiting_input(100ms);
-    const auto did = g.step(timer_due{}, 510ms);
-    CHECK_FALSE(has(did, tracker_event_kind::replica_down));
-    REQUIRE(did.wake_at > 510ms);
-    g.set_waiting_input(510ms);
-    CHECK(has(g.step(timer_due{}, *did.wake_at), tracker_event_kind::replica_down));
+    auto now = 510ms;
+    while (now < 9s) {
+      const auto did = g.step(timer_due{}, now);
+      REQUIRE_FALSE(has(did, tracker_event_kind::replica_down));
+      REQUIRE(did.wake_at > now);
+      now = did.wake_at.value();
+    }
+    g.set_waiting_input(GENERATE(510ms, instant::max()));
+    CHECK(has(g.step(timer_due{}, now), tracker_event_kind::replica_down));
   }
   SECTION("a machine that was suspended meanwhile starts the grace again") {
     auto did = g.step(timer_due{}, 60'000ms);
