@@ -9,6 +9,7 @@ namespace rollcall::sim {
 
 world::world(std::uint64_t seed, settings s, std::ostream* story)
     : weather(s.weather), settings_(std::move(s)), r_(seed, "world"), story_(story) {
+  if (random{seed, "rooms"}.index(4) == 0) room_size_ = cluster::arrival_pacer::max_deliveries;
   settings_.options.pool_size = static_cast<std::size_t>(settings_.shards);
   if (auto wrong = validate(settings_.options)) throw violation("options: " + wrong.message);
   hosts_ = std::vector<host>(static_cast<std::size_t>(settings_.nodes));

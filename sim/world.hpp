@@ -348,6 +348,7 @@ private:
   settings settings_;
   random r_;
   std::ostream* story_;
+  std::size_t room_size_ = 0; ///< The pacer counts this many deliveries for each message.
   instant now_{0};
   event_queue<happening> queue_;
   std::vector<truth> truths_; // by shard

@@ -36,6 +36,8 @@ public:
     own().is_in_inbox = true;
     return std::exchange(own().arrivals, {});
   }
+  std::size_t local_actors() override { return world_.room_size_; }
+  std::size_t local_receivers(std::string_view /*topic*/) override { return world_.room_size_; }
 
   void report(std::span<const unpublished_step> steps) override {
     world_.check_published(n_, s_, steps.front().actions);

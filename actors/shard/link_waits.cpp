@@ -1,5 +1,7 @@
 #include "actors/shard/link_waits.hpp"
 
+#include "cluster/mesh/dispatch_link.hpp"
+
 #include <utility>
 
 namespace rollcall::actors {
@@ -9,13 +11,28 @@ void link_waits::await_room(const std::string& node, std::vector<cluster::waiter
   ask_endpoint(cluster::send_dispatch::wait::room, {{node, {}}}, std::move(all));
 }
 
+bool link_waits::count_deliveries(const std::string& node, std::size_t receivers) {
+  using action = cluster::delivery_windows::action;
+  const auto todo = windows_.on_sent(node, receivers);
+  if (todo == action::send_probe)
+    probe_(node, cluster::dispatch_link::longest_wait_for_room, [this, node] {
+      windows_.on_probe_ended(node);
+      if (const auto ended = for_probe_.extract(node)) waiters_ -= ended.mapped().size();
+    });
+  return todo == action::wait && waiters_ < max_waiters;
+}
+
+void link_waits::await_deliveries(const std::string& node, cluster::waiter one) {
+  ++waiters_;
+  for_probe_[node].push_back(std::move(one));
+}
+
 void link_waits::await_replies(cluster::waiter one) {
   ask_endpoint(cluster::send_dispatch::wait::replies, {}, {std::move(one)});
 }
 
 void link_waits::clear() {
-  waiters_ = 0;
-  const auto ended = std::exchange(open_, {});
+  for (const auto& [request, all] : std::exchange(open_, {})) waiters_ -= all.size();
 }
 
 void link_waits::ask_endpoint(cluster::send_dispatch::wait what,

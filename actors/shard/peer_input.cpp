@@ -27,7 +27,7 @@ void peer_input::add(cluster::arrival next, std::size_t messages) {
   if (is_closed_ || (messages != 0 && used_bytes() >= max_bytes)) return drop(messages);
   messages_ += messages;
   if (messages != 0) bytes_ += next.bytes.size() + next.stamp.size();
-  *is_crowded = used_bytes() >= max_bytes / 4 * 3;
+  update_crowding();
   arrivals_.push_back(std::move(next));
   const auto shard = caf::actor_cast<caf::actor>(shard_);
   lock.unlock();
@@ -44,7 +44,7 @@ void peer_input::count_delivered(std::size_t messages, std::size_t bytes) {
   if (is_closed_) return;
   messages_ -= messages;
   bytes_ -= bytes;
-  *is_crowded = used_bytes() >= max_bytes / 4 * 3;
+  update_crowding();
 }
 
 void peer_input::drop(std::size_t messages) {

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "cluster/caf/messages.hpp"
-#include "cluster/gossip/arrival_pacer.hpp"
+#include "cluster/gossip/inbox.hpp"
 
 #include <atomic>
 #include <memory>
@@ -36,11 +36,11 @@ public:
   std::atomic<std::uint64_t> dropped{0};
   /// It is set while three quarters of `max_bytes` are used. The endpoint then slows senders down.
   const std::shared_ptr<std::atomic<bool>> is_crowded = std::make_shared<std::atomic<bool>>(false);
-  cluster::arrival_pacer pacer; ///< Only the shard uses it.
 
 private:
   void drop(std::size_t messages);
   std::size_t used_bytes() const noexcept { return bytes_ + 256 * messages_; }
+  void update_crowding() { *is_crowded = used_bytes() >= max_bytes / 4 * 3; }
 
   const std::string node_;
   const std::string tracker_;

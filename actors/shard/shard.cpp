@@ -127,16 +127,7 @@ void shard::heartbeat() {
 }
 
 std::list<cluster::arrival> shard::take_arrivals() {
-  constexpr std::size_t few_actors = 16; // The pacer would only cost them time.
   auto arrivals = memory_->input->take();
-  if (auto& pacer = memory_->input->pacer;
-      !pacer.empty() || memory_->monitors.size() > few_actors) {
-    const auto receivers = [this](std::string_view topic) {
-      return takes_all_input_ ? 0 : parts_->dispatches.local_receivers(topic);
-    };
-    const bool is_delivering = !takes_all_input_ && memory_->driver.input().is_delivering();
-    arrivals = pacer.admit(std::move(arrivals), receivers, is_delivering);
-  }
   if (!arrivals.empty()) note_lag(running_now() - arrivals.front().at);
   return arrivals;
 }
@@ -177,7 +168,6 @@ void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
   release_held(millis::max());
   followers_batch().end();
-  takes_all_input_ = true;
   memory_->driver.shut_down(bye);
   subscribers_.stop();
   phase_ = phase::stopping;

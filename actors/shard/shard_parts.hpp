@@ -22,7 +22,7 @@ struct shard_parts {
   shard_parts(const shard_services& context, std::function<void()> on_ready,
               std::function<void(const cluster::event&)> run)
       : machine(context.memory.driver.machine()),
-        links(context),
+        links(context, std::bind_front(&key_messenger::probe, &keys)),
         dispatches(context, links),
         keys(context, context.self, machine, dispatches),
         readiness(context, std::move(on_ready)),

@@ -25,6 +25,12 @@ std::list<arrival> arrival_pacer::admit(std::list<arrival> fresh, const receiver
   return admitted;
 }
 
+std::list<arrival> arrival_pacer::admit_all(std::list<arrival> fresh) {
+  senders_.clear();
+  fresh.splice(fresh.begin(), waiting_);
+  return fresh;
+}
+
 /// If only the first part of a batch fits, it admits that part with the stamp, and returns false.
 bool arrival_pacer::admits_first(const receiver_count& receivers, std::list<arrival>& admitted) {
   auto& next = waiting_.front();

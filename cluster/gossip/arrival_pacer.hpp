@@ -22,12 +22,15 @@ class arrival_pacer {
 public:
   /// This many take about as long as a flush window, so a shard that collects stays busy.
   static constexpr std::size_t max_deliveries = 262'144;
+  /// A message with at most this many receivers costs about as much as its transport.
+  static constexpr std::size_t few_receivers = 16;
 
   using receiver_count = std::function<std::size_t(std::string_view topic)>;
 
   /// Returns what the inbox may take now, of the arrivals that wait and of the new ones.
   /// `is_delivering`: see `inbox::is_delivering`.
   std::list<arrival> admit(std::list<arrival>, const receiver_count&, bool is_delivering);
+  std::list<arrival> admit_all(std::list<arrival>);
   bool empty() const noexcept { return waiting_.empty(); }
   instant waits_since() const noexcept { return empty() ? instant::max() : waiting_.front().at; }
 

@@ -28,7 +28,7 @@ actions shard_driver::step(const event& input) {
   host_->before_step(input);
   const auto at = host_->now();
   machine_->set_frozen_time(host_->frozen_time(), host_->grace_after_freeze());
-  machine_->set_waiting_input(host_->input_waits_since());
+  machine_->set_waiting_input(pacer_.waits_since());
   is_mid_step_ = true;
   auto did = machine_->step_unpublished(input, at);
   is_mid_step_ = false;
@@ -94,21 +94,32 @@ void shard_driver::on(wake_up due) {
 }
 
 void shard_driver::heartbeat() {
-  receive_all(); // A peer whose frames wait is not silent.
+  inbox_.hurry();
+  receive(); // A peer whose frames wait is not silent.
   run(tick{host_->wall_us()});
 }
 
 void shard_driver::receive_all() {
   inbox_.hurry();
-  receive();
+  if (is_running_) serve(pacer_.admit_all(host_->take_arrivals()));
 }
 
 void shard_driver::receive() {
   if (!is_running_) return;
-  inbox_.add(host_->take_arrivals());
+  auto arrivals = host_->take_arrivals();
+  if (!pacer_.empty() || host_->local_actors() > arrival_pacer::few_receivers)
+    arrivals = pacer_.admit(
+        std::move(arrivals), [this](auto topic) { return host_->local_receivers(topic); },
+        inbox_.is_delivering());
+  serve(std::move(arrivals));
+}
+
+void shard_driver::serve(std::list<arrival> arrivals) {
+  inbox_.add(std::move(arrivals));
   const auto next = inbox_.serve(*this);
   if (next && timers_.set_no_later_than(wake_up::kind::receive, *next))
     host_->wake(number_, {wake_up::kind::receive, next});
+  if (!pacer_.empty() && !inbox_.is_delivering()) host_->wake(number_, {wake_up::kind::receive});
   host_->on_inbox_served();
 }
 

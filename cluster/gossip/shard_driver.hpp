@@ -4,6 +4,7 @@
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
 
+#include "cluster/gossip/arrival_pacer.hpp"
 #include "cluster/gossip/shard_host.hpp"
 #include "cluster/gossip/timer_table.hpp"
 
@@ -42,7 +43,7 @@ public:
   void on(wake_up);
   /// Call it every `broadcast_period`.
   void heartbeat();
-  /// Serves the inbox without waiting for the end of its window.
+  /// Takes all input, without pacing it or waiting for the end of the inbox's window.
   void receive_all();
   /// Returns the stamp of a message to these nodes, and has the changes sent that it names.
   std::string stamp_for(std::span<const std::string> nodes);
@@ -52,6 +53,8 @@ public:
 
   const gossip& machine() const noexcept { return *machine_; }
   const inbox& input() const noexcept { return inbox_; }
+  /// Returns the time of the oldest arrival that the inbox does not have yet, or the maximum.
+  instant paced_since() const noexcept { return pacer_.waits_since(); }
   bool will_proceed() const noexcept { return will_proceed_; }
   /// Returns true if an exception has interrupted the state machine.
   bool is_broken() const noexcept { return is_mid_step_; }
@@ -63,11 +66,13 @@ private:
   void deliver(const dispatch_order::released& messages) override { host_->deliver(messages); }
 
   void receive();
+  void serve(std::list<arrival>);
   void publish(std::span<unpublished_step>);
   void schedule(const actions&);
 
   std::uint32_t number_;
   shard_progress& progress_;
+  arrival_pacer pacer_;
   inbox inbox_;
   std::unique_ptr<gossip> machine_;
   shard_host* host_ = nullptr;

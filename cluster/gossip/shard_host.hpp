@@ -28,12 +28,13 @@ public:
   virtual instant now() = 0;
   /// Returns how far `now` is behind the steady clock, because this process was frozen.
   virtual instant frozen_time() { return instant{0}; }
-  /// Returns the time of the first arrival that `take_arrivals` has kept back.
-  virtual instant input_waits_since() { return instant::max(); }
   /// Returns how long a drain that has ended during a freeze may last after it.
   virtual instant grace_after_freeze() { return instant{0}; }
   virtual std::uint64_t wall_us() = 0;
   virtual std::list<arrival> take_arrivals() = 0;
+  /// These return how many actors the shard has, and how many of them get a topic's messages.
+  virtual std::size_t local_actors() { return 0; }
+  virtual std::size_t local_receivers(std::string_view /*topic*/) { return 0; }
 
   // -- output
 

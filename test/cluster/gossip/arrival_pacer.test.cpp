@@ -43,5 +43,13 @@ TEST_CASE_METHOD(paced_input, "arrival_pacer: the input keeps its order, and its
   CHECK(admit().empty());
 }
 
+TEST_CASE_METHOD(paced_input, "arrival_pacer: admit_all gives what waits before what is new") {
+  CHECK(admit({batch("a", "123")}) == "a*12");
+  const auto all = pacer.admit_all({frame("b")});
+  REQUIRE(all.size() == 2);
+  CHECK(all.front().from + all.back().from == "ab");
+  CHECK(admit().empty());
+}
+
 } // namespace
 } // namespace rollcall::cluster

@@ -368,6 +368,8 @@ private:
       all.now_ += frame_cost * static_cast<int>(x.arrivals.size());
       return std::exchange(x.arrivals, {});
     }
+    std::size_t local_actors() override { return all.load_.room_size; }
+    std::size_t local_receivers(std::string_view /*topic*/) override { return all.load_.room_size; }
     void report(std::span<const unpublished_step> steps) override {
       all.report(x, steps.front().actions);
     }
@@ -503,6 +505,10 @@ steady_load steady_load::drawn(std::uint64_t seed) {
   load.lurkers = draw.pick({0, 100, 1000}) / peers;
   // A restart with small frames would be a catch-up, which `--keys` covers.
   if (load.restarts == 0) load.frame_size = draw.pick<std::size_t>({0, 4});
+  // A burst then needs several turns of the pacer, and the steady load less than half of them.
+  const int messages = peers * (load.dispatches + load.visits + load.chatters);
+  if (draw.index(2) == 0)
+    load.room_size = static_cast<std::size_t>(std::min(2000, 2'000'000 / (messages + 1)));
   return load;
 }
 

@@ -34,6 +34,7 @@ struct steady_load {
   int chatters = 0; ///< The actions of `users` who dispatch, in the topic of all messages.
   int lurkers = 0;  ///< Those of `users` in a topic without messages.
   std::size_t frame_size = 0; ///< It replaces `max_frame_presences`.
+  std::size_t room_size = 0;  ///< The pacer counts this many deliveries for each message.
 
   /// Returns a load that batching can serve.
   static steady_load drawn(std::uint64_t seed);
