@@ -272,6 +272,45 @@ TEST_CASE("own_presence: sessions outlast an overload") {
   CHECK(lobby.stats()->tracks_refused[errc::limit_reached] > 0);
 }
 
+TEST_CASE("own_presence: a rejected call is repeated while its actor is busy") {
+  const bool reads_rejection = GENERATE(false, true);
+  CAPTURE(reads_rejection);
+  std::atomic<bool> is_slow{true};
+  notice_kinds logged;
+  test_system system;
+  const auto lobby = system.started({}, scripted_handler({.diff = [&](const auto&, const auto&) {
+                                      if (is_slow) std::this_thread::sleep_for(20ms);
+                                    }}));
+  const puppet bob{system.get()}, ada{system.get()};
+  REQUIRE(lobby.track(bob.actor, "hall", "bob"));
+  int updates = 0;
+  REQUIRE(eventually([&] {
+    for (int i = 0; i < 5; ++i)
+      rollcall::compat::anon_send(
+          lobby.as_actor(),
+          rollcall::update_msg{bob.actor.address(), "hall", "bob", {{"n", ++updates}}});
+    return logged.count("overloaded") != 0;
+  }));
+
+  bool was_rejected = false;
+  std::promise<bool> is_listed;
+  const auto stay_busy = [&] {
+    is_listed.set_value(eventually([&] { return lobby.count("room") == 1; }));
+  };
+  ada.run([&] {
+    own_presence{ada.self, lobby}.set("room", "ada");
+    std::this_thread::sleep_for(2s); // The shard rejects what has waited for over a second.
+    is_slow = false;
+    was_rejected = eventually([&] {
+      const auto stats = lobby.stats();
+      return stats && stats->tracks_refused[errc::limit_reached] != 0;
+    });
+    reads_rejection ? rollcall::actors::post(ada.actor, stay_busy) : stay_busy();
+  });
+  CHECK(was_rejected);
+  CHECK(is_listed.get_future().get());
+}
+
 TEST_CASE("own_presence: 100,000 sessions that start at once are all listed, despite a crash") {
   constexpr std::size_t sessions = 100'000;
   test_system system;
