@@ -63,7 +63,8 @@ admission authenticator::ask_application(credentials who, const grant& of_token)
     rights->subject = of_token.subject;
     rights->guest = of_token.guest;
   }
-  // Without a subject, no later check could tell in which topics she is banned.
+  rights->hidden.name = rights->subject ? std::nullopt : user;
+  // She has no key of her own, so the checks of an HTTP request would not find her bans.
   if (!rights->subject && user && has_ban && has_ban(*user)) return std::string{ban_list::message};
   if (!rights->expires) rights->expires = of_token.expires;
   if (rights->claims.view().size() == 0) rights->claims = of_token.claims;

@@ -41,6 +41,11 @@ struct awaits_keys {
 /// The grant of a client, or why it is rejected, or that the gateway cannot tell yet.
 using admission = std::variant<grant, std::string, awaits_keys>;
 
+/// Returns the user whose bans and removals end the connections of this grant.
+inline const std::optional<std::string>& user_of(const grant& x) noexcept {
+  return x.subject ? x.subject : x.hidden.name;
+}
+
 /// Returns true if an HTTP request with this grant speaks as the application.
 bool is_backend(const grant&) noexcept;
 /// Returns true if two tokens differ only in times and IDs, as they do after a plain renewal.

@@ -172,8 +172,10 @@ void client::join(frame& f, instant now, actions& out) {
   if (fresh.realtime) at->second.set_dialect(channel_dialect::realtime);
   // This check also ends the presence on her former gateway, so a ban must not skip it.
   const auto& check_removal = shared_.setup.is_removed;
-  const bool is_removed =
-      check_removal && check_removal(at->first, rights().subject.value_or(fresh.key));
+  const auto& hidden = rights().hidden.name;
+  const bool is_removed = check_removal
+                          && (check_removal(at->first, rights().subject.value_or(fresh.key))
+                              || (hidden && check_removal(at->first, *hidden)));
   if (const auto end = ban_end(at->first, fresh.key)) {
     out.push_back(refused{refused::what::unauthorized});
     return close_for_good(at, departure::banned, out, ban_list::notice(*end));
@@ -438,7 +440,7 @@ std::vector<std::pair<std::string, std::string>> client::presences() const {
 }
 
 bool client::uses(std::string_view key) const {
-  if (rights().subject == key || (!key.empty() && shared_.who.guest_key() == key)) return true;
+  if (user_of(rights()) == key || (!key.empty() && shared_.who.guest_key() == key)) return true;
   return std::any_of(channels_.begin(), channels_.end(),
                      [&](const auto& one) { return uses(one.second, key); });
 }
@@ -453,7 +455,7 @@ std::optional<millis> client::ban_end(const std::string& topic,
     return key.empty() || !shared_.setup.ban_end ? std::nullopt : shared_.setup.ban_end(topic, key);
   };
   const auto& own_key = rights().subject ? *rights().subject : shared_.who.guest_key();
-  const auto own = end_of(own_key);
+  const auto own = std::max(end_of(own_key), rights().hidden.name.and_then(end_of));
   return channel_key == own_key ? own : std::max(own, end_of(channel_key));
 }
 
@@ -480,7 +482,7 @@ void client::collect_keys(std::vector<std::string>& keys, instant now) const {
   const auto add = [&keys](const std::string& key) {
     if (!key.empty() && (keys.empty() || keys.back() != key)) keys.push_back(key);
   };
-  add(rights().subject.value_or(""));
+  add(user_of(rights()).value_or(""));
   add(shared_.who.guest_key());
   for (const auto& x : rejoins_.all())
     if (x.state_at(now) == expected_rejoins::phase::waiting) add(x.key);

@@ -33,6 +33,7 @@ std::vector<std::string> client_identity::keys_with(const std::string& channel_k
   const auto& own_key = grant_.subject ? *grant_.subject : guest_key_;
   if (!own_key.empty()) keys.push_back(own_key);
   if (!channel_key.empty() && channel_key != own_key) keys.push_back(channel_key);
+  if (grant_.hidden.name) keys.push_back(*grant_.hidden.name);
   return keys;
 }
 

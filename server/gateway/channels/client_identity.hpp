@@ -30,7 +30,7 @@ public:
   const grant& rights() const noexcept { return grant_; }
   /// Returns the key that this connection has as a guest. It is empty if the grant needs none.
   const std::string& guest_key() const noexcept { return guest_key_; }
-  bool has_key(std::string_view key) const { return grant_.subject == key || guest_key_ == key; }
+  bool has_key(std::string_view key) const { return user_of(grant_) == key || guest_key_ == key; }
   /// Returns the keys whose bans apply to a channel with that key.
   std::vector<std::string> keys_with(const std::string& channel_key) const;
   bool lacks_token() const noexcept { return lacks_token_; }

@@ -38,21 +38,22 @@ engine::engine(gateway_options o, environment& outside, std::string gateway_name
 engine::~engine() = default;
 
 relay_targets engine::targets_of_relay() {
-  return {*topics,
-          load,
-          [this](const auto& topic, const auto& key, const auto& id) {
-            topic.empty() ? disconnect_here(key, id) : remove_here(topic, key, id);
-          },
-          [this](std::string_view description) { leases->adopt(description); },
-          [this] {
-            for (auto* x : backend_queues()) x->resume();
-          },
-          [this](const std::string& gateway) { removals.on_new_gateway(gateway); },
-          [this](const std::string& gateway, bool said_bye) {
-            removals.on_gateway_gone(gateway, said_bye);
-          },
-          [this] { banning.review(); },
-          [this](const ban_record& x) { banning.take_new(x); }};
+  return {
+      *topics,
+      load,
+      [this](const auto& topic, const auto& key, const auto& id) {
+        topic.empty() ? disconnect_here(key, id) : remove_here(topic, key, id);
+      },
+      [this](std::string_view description) { leases->adopt(description); },
+      [this] {
+        for (auto* x : backend_queues()) x->resume();
+      },
+      [this](const std::string& gateway) { removals.on_new_gateway(gateway); },
+      [this](const std::string& gateway, bool said_bye) {
+        removals.on_gateway_gone(gateway, said_bye);
+      },
+      [this] { banning.review(); },
+      [this](const std::string& gateway, const ban_record& x) { banning.take_new(gateway, x); }};
 }
 
 void engine::on_start_progress(start_stage stage, bool has_keys, std::vector<std::string> nodes) {

@@ -60,13 +60,16 @@ void ban_exchange::submit(const std::string& topic, const std::string& key, mill
     result->is_saved = is_saved && is_kept;
     result->report_if_complete();
   });
-  others_.send_ban(record, [this, is_stored, result](const auto& silent) {
+  const auto id = msg::encode_bans({record});
+  expired_at_.try_emplace(id);
+  others_.send_ban(record, [this, id, is_stored, result](const auto& silent) {
     std::set<std::string> nodes{silent.begin(), silent.end()};
     if (!is_stored) nodes.insert(context_.env.presences().node_name());
-    if (!nodes.empty()) ++context_.count.disconnects_unconfirmed;
     for (const auto& node : nodes)
       context_.warn("the gateway of node " + node
                     + " has not confirmed a change of the bans: check its link");
+    if (auto expired = expired_at_.extract(id)) nodes.merge(expired.mapped());
+    if (!nodes.empty()) ++context_.count.disconnects_unconfirmed;
     result->unconfirmed.emplace(nodes.begin(), nodes.end());
     result->report_if_complete();
   });
@@ -86,12 +89,22 @@ bool ban_exchange::take(const ban_record& x) {
   return true;
 }
 
-void ban_exchange::take_new(const ban_record& x) {
+void ban_exchange::take_new(const std::string& gateway, const ban_record& x) {
   take(x);
-  if (!x.is_lift() && x.until <= context_.env.wall_time())
-    context_.warn_once("a ban from another gateway had expired when it arrived, so this gateway "
-                       "does not enforce it: synchronize the clocks of the hosts (NTP), or ban for "
-                       "a longer time");
+  if (x.is_lift() || x.until > context_.env.wall_time()) return;
+  context_.warn_once("a ban from another gateway had expired when it arrived, so this gateway "
+                     "does not enforce it: synchronize the clocks of the hosts (NTP), or ban for "
+                     "a longer time");
+  msg::send(context_, gateway, msg::ban_expired{context_.env.presences().node_name(), x});
+}
+
+void ban_exchange::on_expired(const msg::ban_expired& m) {
+  const auto found = expired_at_.find(msg::encode_bans({m.what}));
+  if (found == expired_at_.end() || m.what.until <= context_.env.wall_time()) return;
+  found->second.insert(m.node);
+  context_.warn("the gateway of node " + m.node
+                + " does not enforce a new ban, which has expired by its clock: synchronize the "
+                  "clocks of the hosts (NTP), and repeat the ban");
 }
 
 void ban_exchange::enforce_on_all_spellings(const std::string& topic, const std::string& key) {
@@ -169,6 +182,10 @@ void ban_exchange::send_changes(const std::string& gateway, peer& x) {
 bool ban_exchange::on_message(const std::string& from, const msg::any& m) {
   if (const auto* changes = std::get_if<msg::ban_changes>(&m)) {
     on_changes(from, *changes);
+    return true;
+  }
+  if (const auto* expired = std::get_if<msg::ban_expired>(&m)) {
+    on_expired(*expired);
     return true;
   }
   const auto* ack = std::get_if<msg::ban_ack>(&m);

@@ -46,8 +46,9 @@ public:
               confirmation done = nullptr);
   /// Merges a record, and enforces it. Returns false, and logs that, if the list has no room.
   bool take(const ban_record&);
-  /// The same for a record that another gateway has just made. It warns if that has no effect here.
-  void take_new(const ban_record&);
+  /// The same for a record that another gateway has just made, which learns if it has no effect
+  /// here.
+  void take_new(const std::string& gateway, const ban_record&);
   /// Returns false if the message is not about bans.
   bool on_message(const std::string& from, const msg::any&);
   /// Sends changes to the peers that lack some, unless they were sent within this round.
@@ -79,6 +80,7 @@ private:
   bool owes_bans(const peer_gateway&) const;
   void send_changes(const std::string& gateway, peer&);
   void on_changes(const std::string& from, const msg::ban_changes&);
+  void on_expired(const msg::ban_expired&);
   void on_list_changed();
   void schedule_round();
 
@@ -89,6 +91,9 @@ private:
   std::map<std::string, peer> peers_; ///< by name
   std::set<std::string> complete_;    ///< the gateways whose lists have arrived during the start
   std::map<std::string, std::uint64_t> received_; ///< the revisions that the start has got so far
+  /// The nodes that do not enforce a submitted ban, until the relay reports on it. The key is that
+  /// of `msg::encode_bans`.
+  std::map<std::string, std::set<std::string>> expired_at_;
   std::optional<instant> waits_since_;
   instant last_progress_{}, next_sweep_{};
   bool has_announced_ = false, has_given_up_ = false;

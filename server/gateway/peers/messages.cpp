@@ -113,6 +113,9 @@ struct encoder {
   peer_message operator()(const ban_ack& x) const {
     return {from, "bans_ack", 0, std::to_string(x.revision)};
   }
+  peer_message operator()(const ban_expired& x) const {
+    return {from, "ban_expired", 0, x.node, encode_bans({x.what})};
+  }
   peer_message operator()(const shows_query& x) const {
     peer_message out{from, "shows", 0, x.node};
     for (const auto& [number, one] : x.numbered) {
@@ -223,6 +226,9 @@ std::optional<any> decode_for_successors(peer_message& m) {
 
 std::optional<any> decode_for_bans(peer_message& m) {
   if (m.what == "bans_ack") return ban_ack{leading_number(m.token)};
+  if (m.what == "ban_expired")
+    if (auto all = decode_bans(m.text); !all.empty())
+      return ban_expired{std::move(m.token), std::move(all.front())};
   if (m.what != "bans") return std::nullopt;
   return ban_changes{decode_bans(m.text), leading_number(m.token), m.token.ends_with(" last")};
 }

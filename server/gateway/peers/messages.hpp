@@ -94,6 +94,12 @@ using ban_changes = ban_list::changes;
 struct ban_ack {
   std::uint64_t revision = 0;
 };
+/// The sender does not enforce the receiver's new ban, because it has expired by the sender's
+/// clock. This message precedes the relay's acknowledgement of that ban.
+struct ban_expired {
+  std::string node; ///< of the sender
+  ban_record what;
+};
 std::string encode_bans(const std::vector<ban_record>&);
 /// Stops at the first record that is malformed.
 std::vector<ban_record> decode_bans(std::string_view);
@@ -138,10 +144,10 @@ struct poll_gone {
   std::uint64_t id = 0;
 };
 
-using any =
-    std::variant<events, ack, bye, introduction, lease_request, lease_reply, lease_claim,
-                 lease_ended, moving, removed, finished, past_removal, shows_query, shows_reply,
-                 poll_request, poll_control, poll_response, poll_gone, ban_changes, ban_ack>;
+using any = std::variant<events, ack, bye, introduction, lease_request, lease_reply, lease_claim,
+                         lease_ended, moving, removed, finished, past_removal, shows_query,
+                         shows_reply, poll_request, poll_control, poll_response, poll_gone,
+                         ban_changes, ban_ack, ban_expired>;
 
 peer_message encode(const std::string& from, any);
 /// Returns nothing if the message is malformed, or of an unknown kind.

@@ -63,7 +63,7 @@ bool relay_inbox::try_deliver(std::uint64_t number, relay_entry what, const std:
     local_.remove(subject, std::string{text}, msg::entry_id(sender_, number));
     break;
   case relay_entry::ban:
-    for (const auto& x : msg::decode_bans(text)) local_.take_ban(x);
+    for (const auto& x : msg::decode_bans(text)) local_.take_ban(sender_, x);
     break;
   case relay_entry::lease:
     if (subject == context_.name) local_.adopt_lease(text);

@@ -45,7 +45,7 @@ struct relay_targets {
   /// Called when a gateway has stopped, or may have crashed.
   std::function<void(const std::string& name, bool said_bye)> gateway_gone;
   std::function<void()> peers_changed;
-  std::function<void(const ban_record&)> take_ban;
+  std::function<void(const std::string& gateway, const ban_record&)> take_ban;
 };
 
 class relay_inbox : public std::enable_shared_from_this<relay_inbox> {

@@ -31,6 +31,15 @@
 #include <variant>
 #include <vector>
 
+namespace rollcall::detail {
+
+/// The subject of a client's token, if its grant has none. Only the gateway sets it.
+struct hidden_user {
+  std::optional<std::string> name;
+};
+
+} // namespace rollcall::detail
+
 namespace rollcall::gateway {
 
 // -- rights ----------------------------------------------------------------------
@@ -68,6 +77,7 @@ struct grant {
   std::vector<std::pair<std::string, unsigned>> literal_topics{};
   /// The client has no identity. It gets a random key, and can only read by HTTP.
   bool guest = false;
+  rollcall::detail::hidden_user hidden{};
 
   bool allows(std::string_view topic, right what) const noexcept;
 

@@ -188,6 +188,24 @@ test("a grant without a subject hides the token's user, but does not free her fr
   }
 })
 
+test("a ban, a removal or a disconnect ends the open channel of a grant without a subject", async t => {
+  const a = await embedded(t, { authorize() {} }, withTokens.slice(0, 2))
+  const sanctions = [["PUT", "bans"], ["PUT", "topics/room/bans"], ["DELETE", "topics/room/connections"], ["DELETE", "connections"]]
+  let users = 0
+  for (const grant of [{ guest: true, topics: { room: ["read", "track"] } }, { everything: true }])
+    for (const [method, path] of sanctions) {
+      const user = "user" + ++users
+      await a.ask("authorize", { grant })
+      const x = await tab(a, "room", grant.guest ? {} : { key: "alias" }, jwt(user))
+      await a.ask("authorize", { grant: { everything: true } })
+      assert.notEqual(await keysIn(a, "room"), "")
+      const body = method === "PUT" ? { ttl: "1h" } : undefined
+      assert.equal((await ask(a, method, `/api/${path}/${user}`, body, bearer(jwt("admin")))).status, 202)
+      await until(() => x.channel.state === "closed", `the end of the channel after ${path}`)
+      await until(async () => await keysIn(a, "room") === "", "the leave")
+    }
+})
+
 test("Supabase's anon key stays a guest's, whatever permissions the handlers give it", async t => {
   const grant = { topics: { room: ["read", "track"] } }
   for (const handlers of [{ authorize() {} }, { joins: () => ({ admit: ["read", "track"] }) }]) {

@@ -63,18 +63,24 @@ TEST_CASE("bans: a user who got in while the clock was ahead is expelled when it
   CHECK(b.warnings.back().contains("the clock has gone back"));
 }
 
-TEST_CASE("bans: a gateway warns of a new ban that has expired by its own clock") {
+TEST_CASE("bans: a gateway does not confirm a new ban that has expired by its own clock") {
   host behind{'a'}, b{'b'};
   behind.meet(b);
   b.meet(behind);
   b.wall_clock = 6min;
   for (const auto ttl : {7min, 0min, 5min}) {
     CHECK(b.warnings.empty());
-    behind.logic->banning.submit({}, "ada", ttl);
-    for (auto* x : {&behind, &b}) x->advance(1s);
-    exchange_bans(behind, b);
+    std::optional<std::size_t> unconfirmed;
+    behind.logic->banning.submit({}, "ada", ttl,
+                                 [&](const auto& nodes, bool) { unconfirmed = nodes.size(); });
+    for (int i = 0; i < 10; ++i) {
+      for (auto* x : {&behind, &b}) x->advance(100ms);
+      exchange_bans(behind, b);
+    }
+    CHECK(unconfirmed.value() == (ttl == 5min ? 1 : 0));
   }
   CHECK(b.warnings.at(0).contains("had expired when it arrived"));
+  CHECK(behind.warnings.at(0).contains("has expired by its clock"));
 }
 
 TEST_CASE("bans: those that looked expired reach a new gateway when the clock goes back") {
