@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(rollcall VERSION 1.0.0 LANGUAGES CXX
+project(rollcall VERSION 1.1.0 LANGUAGES CXX
         DESCRIPTION "Distributed presence tracking for the C++ Actor Framework")
 
 list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)

@@ -2,7 +2,7 @@
 # project of its own, which uses an installed library of the same release.
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
   cmake_minimum_required(VERSION 4.4)
-  project(rollcall_server VERSION 1.0.0 LANGUAGES CXX)
+  project(rollcall_server VERSION 1.1.0 LANGUAGES CXX)
   find_package(rollcall ${PROJECT_VERSION} EXACT REQUIRED COMPONENTS host OPTIONAL_COMPONENTS simulation)
   include(${rollcall_DIR}/rollcall_settings.cmake)
   set(ROLLCALL_INSTALL ON)

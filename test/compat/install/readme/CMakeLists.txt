@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
 project(hello LANGUAGES CXX)
-find_package(rollcall 1.0 REQUIRED)
+find_package(rollcall 1.1 REQUIRED)
 add_executable(hello hello.cpp)
 target_link_libraries(hello PRIVATE rollcall::rollcall)
