@@ -66,12 +66,26 @@ public:
     const auto found = unread_.find(request.integer_value());
     return found == unread_.end() ? nullptr : &found->second;
   }
+  /// Keeps the result of a request whose reply is unread. Then it calls `apply(number, result)` for
+  /// each kept result, the oldest first, and drops those for which that returns true.
+  template <class Function>
+  void apply_results(caf::message_id request, presence_plan::outcome result,
+                     const Function& apply) {
+    if (find(request) != nullptr) results_.emplace(request.integer_value(), result);
+    std::erase_if(results_,
+                  [&](const auto& one) { return apply(unread_.at(one.first).number, one.second); });
+    if (results_.size() > max_results) results_.erase(request.integer_value());
+  }
   /// The actor reads the reply to that request.
   sent take(caf::message_id request) {
+    results_.erase(request.integer_value());
     return std::move(unread_.extract(request.integer_value()).mapped());
   }
 
 private:
+  /// Each new result scans the kept ones. The actor itself must read further replies.
+  static constexpr std::size_t max_results = 64;
+
   template <class Message>
   void send(caf::strong_actor_ptr sender, std::uint64_t number, Message request) {
     const auto receiver = caf::actor_cast<caf::actor>(tracker_.actor_for(request));
@@ -86,8 +100,9 @@ private:
   const tracker& tracker_;
   std::vector<presence_plan::request> unsent_;
   std::size_t next_unsent_ = 0;
-  std::map<std::uint64_t, sent> unread_; ///< By their IDs.
-  std::uint64_t last_expected_ = 0;      ///< The actor has no handler for later IDs.
+  std::map<std::uint64_t, sent> unread_;                    ///< By their IDs.
+  std::map<std::uint64_t, presence_plan::outcome> results_; ///< They wait for earlier ones.
+  std::uint64_t last_expected_ = 0; ///< The actor has no handler for later IDs.
 };
 
 } // namespace rollcall::actors

@@ -15,8 +15,8 @@ bool link_waits::count_deliveries(const std::string& node, std::size_t receivers
   using action = cluster::delivery_windows::action;
   const auto todo = windows_.on_sent(node, receivers);
   if (todo == action::send_probe)
-    probe_(node, cluster::dispatch_link::longest_wait_for_room, [this, node] {
-      windows_.on_probe_ended(node);
+    probe_(node, cluster::dispatch_link::longest_wait_for_room, [this, node](bool has_timed_out) {
+      windows_.on_probe_ended(node, has_timed_out);
       if (const auto ended = for_probe_.extract(node)) waiters_ -= ended.mapped().size();
     });
   return todo == action::wait && waiters_ < max_waiters;

@@ -26,8 +26,8 @@ public:
   static constexpr std::size_t max_waiters = 65'536;
 
   /// Calls `done` when that node has delivered the messages so far, or the timeout has passed.
-  using prober =
-      std::function<void(const std::string& node, millis timeout, std::function<void()> done)>;
+  using prober = std::function<void(const std::string& node, millis timeout,
+                                    std::function<void(bool has_timed_out)> done)>;
 
   link_waits(shard_services context, prober probe) : shard_(context), probe_(std::move(probe)) {}
 

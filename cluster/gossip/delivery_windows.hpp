@@ -5,6 +5,9 @@
 // made those. A sender that has filled the next window waits for that answer. The node's other
 // input then waits behind two windows, and not behind the whole burst.
 //
+// A node that hangs must not slow down the receivers on the others. So nobody waits for a node
+// whose latest probe has timed out.
+//
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
 
@@ -31,14 +34,15 @@ public:
     auto& to = nodes_[node];
     to.deliveries += receivers;
     if (to.deliveries < window) return action::nothing;
-    if (std::exchange(to.has_probe, true)) return action::wait;
+    if (std::exchange(to.has_probe, true)) return to.is_silent ? action::nothing : action::wait;
     to.deliveries = 0;
     return action::send_probe;
   }
-  /// Call it when the probe is answered, or has failed.
-  void on_probe_ended(const std::string& node) {
-    if (const auto found = nodes_.find(node); found != nodes_.end())
-      found->second.has_probe = false;
+  void on_probe_ended(const std::string& node, bool has_timed_out) {
+    const auto found = nodes_.find(node);
+    if (found == nodes_.end()) return;
+    found->second.has_probe = false;
+    found->second.is_silent = has_timed_out;
   }
   void on_link_lost(const std::string& node) { nodes_.erase(node); }
 
@@ -46,6 +50,7 @@ private:
   struct node_state {
     std::size_t deliveries = 0; ///< Since the latest probe.
     bool has_probe = false;
+    bool is_silent = false;
   };
 
   std::map<std::string, node_state> nodes_;

@@ -298,12 +298,15 @@ TEST_CASE("own_presence: a rejected call is repeated while its actor is busy") {
     is_listed.set_value(eventually([&] { return lobby.count("room") == 1; }));
   };
   ada.run([&] {
-    own_presence{ada.self, lobby}.set("room", "ada");
+    const own_presence me{ada.self, lobby};
+    me.set("room", "ada");
+    me.untrack(); // It succeeds at once, between two rejections.
+    me.set("room", "ada");
     std::this_thread::sleep_for(2s); // The shard rejects what has waited for over a second.
     is_slow = false;
     was_rejected = eventually([&] {
       const auto stats = lobby.stats();
-      return stats && stats->tracks_refused[errc::limit_reached] != 0;
+      return stats && stats->tracks_refused[errc::limit_reached] >= 2;
     });
     reads_rejection ? rollcall::actors::post(ada.actor, stay_busy) : stay_busy();
   });

@@ -97,14 +97,11 @@ TEST_CASE_METHOD(large_room, "a sender that awaits its broadcasts waits for thei
   CHECK(longest_lead < 600);
 }
 
-TEST_CASE_METHOD(large_room, "a node that hangs slows the broadcasts down, but fails none",
-                 "[large]") {
+TEST_CASE_METHOD(large_room, "a node that hangs delays the broadcasts only once", "[large]") {
   net.pause("b");
   broadcast_in_turn();
-  net.advance(1s);
-  const auto at_first_wait = replies;
-  net.advance(2s);
-  CHECK(replies > at_first_wait);
+  net.advance(3s);
+  CHECK(replies == lines);
   net.resume("b");
   net.advance(5s);
   CHECK(delivered == members * lines);
