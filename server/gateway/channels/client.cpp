@@ -394,12 +394,12 @@ std::string client::take_grant(grant given, bool may_switch, actions& out) {
     for (const auto& [topic, x] : channels_)
       if (!x.suits(who))
         return "the token is for a different key than the one this connection uses: connect again";
-  const bool other_user =
-      may_switch && !rights().guest && rights().subject && rights().subject != fresh.subject;
+  const auto &user = user_of(rights()), &next_user = user_of(fresh);
+  const bool other_user = may_switch && user && user != next_user;
   // Her channels must keep rejoining, as after `sign_out`, or they would miss her next sign-in.
-  const bool signs_out = other_user && !fresh.subject;
+  const bool signs_out = other_user && !next_user;
   const bool asks_again = shared_.setup.asks_joins && !have_same_claims(rights(), fresh);
-  if (rights().subject != fresh.subject) end_graces_of_user(out);
+  if (user != next_user || rights().subject != fresh.subject) end_graces_of_user(out);
   shared_.who = std::move(who);
   out.push_back(renewed{});
   for (auto next = channels_.begin(); next != channels_.end();) {

@@ -15,8 +15,9 @@ client_identity::client_identity(grant rights, const client_setup& setup,
 
 client_identity client_identity::with_grant(grant rights, const key_generator& random_key) const {
   client_identity next{std::move(rights), options_};
+  const bool is_other_user = user_of(grant_) && user_of(grant_) != user_of(next.grant_);
   if (needs_guest_key(next.grant_))
-    next.guest_key_ = guest_key_.empty() ? "guest:" + random_key() : guest_key_;
+    next.guest_key_ = guest_key_.empty() || is_other_user ? "guest:" + random_key() : guest_key_;
   return next;
 }
 

@@ -22,7 +22,8 @@ class client_identity {
 public:
   client_identity(grant, const client_setup&, const key_generator& random_key);
 
-  /// Returns the identity that a valid token with this grant would give. A guest keeps its key.
+  /// Returns the identity that a valid token with this grant would give. A guest keeps its key,
+  /// unless it was another user.
   client_identity with_grant(grant, const key_generator& random_key) const;
   /// Drops all permissions. The connection still expires at the same time.
   void sign_out();

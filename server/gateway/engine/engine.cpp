@@ -144,8 +144,7 @@ void engine::enforce_ban(const std::string& topic, const std::string& key) {
 
 std::optional<millis> engine::apply_bans(follow_request& x) const {
   const auto now = env.wall_time();
-  if (!x.subject || x.backend || x.topics.set_banned(bans.topics_of(*x.subject, now)))
-    return std::nullopt;
+  if (!x.obeys_bans() || x.topics.set_banned(bans.topics_of(*x.subject, now))) return std::nullopt;
   return bans.end_of(x.topics.is_prefix ? "" : x.topics.text, *x.subject, now);
 }
 

@@ -126,7 +126,7 @@ void followers::ban(const std::string& topic, const std::string& subject,
                     const std::function<std::optional<millis>(const followed_topics&)>& end,
                     instant now) {
   for (auto& [number, x] : all_) {
-    if (x.request.subject != subject || x.request.backend || !x.farewell.empty()) continue;
+    if (x.request.subject != subject || !x.request.obeys_bans() || !x.farewell.empty()) continue;
     auto& topics = x.request.topics;
     if (topics.is_ended_by_ban(topic))
       end_stream(x, ban_list::reason, ban_list::message, now, end(topics));
@@ -144,7 +144,8 @@ void followers::restart_after_ban(follower& x, instant now) {
 }
 
 bool followers::has_user(const std::string& subject) const {
-  return users_.users.contains(follower_user({.topics = {}, .subject = subject}));
+  const auto user = follower_user({.topics = {}, .subject = subject});
+  return users_.users.contains(user) || backend_.users.contains(user);
 }
 
 void followers::collect_users(std::vector<std::string>& keys) const {

@@ -63,8 +63,8 @@ read_follow_request(const url& target, const grant& rights, std::string address)
   if (auto denied = missing_permission(rights, wanted)) return std::unexpected{*std::move(denied)};
   const auto role = decide(rights, wanted).role;
   const bool backend = role == caller_role::backend || role == caller_role::service;
-  return follow_request{std::move(topics), user_of(rights), std::move(address), rights.expires,
-                        backend};
+  return follow_request{std::move(topics), user_of(rights), std::move(address),
+                        rights.expires,    backend,         rights.hidden.name.has_value()};
 }
 
 } // namespace rollcall::gateway

@@ -49,7 +49,10 @@ struct follow_request {
   std::optional<std::string> subject{};          ///< of the token
   std::string address{};                         ///< of the client; it counts without a subject
   std::optional<std::chrono::seconds> expires{}; ///< of the token, since 1970
-  bool backend = false; ///< it comes from a service, and not from a user or a guest
+  bool backend = false;         ///< it comes from a service, and not from a user or a guest
+  bool has_hidden_user = false; ///< `subject` is that of the token, and not of the grant
+
+  bool obeys_bans() const noexcept { return subject && (!backend || has_hidden_user); }
 };
 
 /// Returns the request, or the response that rejects it. A prefix needs the permission `read` for

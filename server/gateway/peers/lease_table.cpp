@@ -144,9 +144,10 @@ void lease_table::create(const std::string& topic, std::string_view body, const 
   if (context_.stopping)
     return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
   const auto data = lease_meta(x.data.value_or(meta{}), context_.options, rights);
-  const bool of_user = rights.subject && !of_backend;
+  const bool is_limited = rights.subject && !of_backend;
+  const bool of_user = is_limited || rights.hidden.name == key;
   if (const auto share = context_.options.client.max_channels;
-      of_user && leases_of(key).size() + creations_.count(key) >= share) {
+      is_limited && leases_of(key).size() + creations_.count(key) >= share) {
     ++context_.count.refused_channels;
     return to(error_reply(429, "limit_reached",
                           "a user may have at most " + std::to_string(share)

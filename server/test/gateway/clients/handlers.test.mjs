@@ -206,6 +206,42 @@ test("a ban, a removal or a disconnect ends the open channel of a grant without 
     }
 })
 
+test("a ban ends the streams of grant::all(), and its leases under the token's subject", async t => {
+  const a = await embedded(t, { authorize() {} }, withTokens.slice(0, 2))
+  await a.ask("authorize", { grant: { everything: true } })
+  for (const key of ["ada", "bob"])
+    assert.equal((await ask(a, "POST", "/api/topics/room/presences", { key, ttl: "1h" }, bearer(jwt("ada")))).status, 201)
+  const stream = await http(a, jwt("ada"), "changes?topic=room")
+  assert.equal(stream.status, 200)
+  let text
+  stream.text().then(all => { text = all })
+  assert.equal((await ask(a, "PUT", "/api/bans/ada", { ttl: "1h" }, bearer(jwt("admin")))).status, 202)
+  assert.match(await until(() => text, "the end of the stream"), /banned/)
+  await until(async () => await keysIn(a, "room") === "bob", "the end of her own lease")
+})
+
+test("the presence of a grant without a subject leaves when another user signs in", async t => {
+  const a = await embedded(t, { authorize() {} }, withTokens.slice(0, 2))
+  for (const grant of [{ guest: true, topics: { "*": ["read", "track"] } }, { everything: true }])
+    for (const next of [jwt("bob"), jwt(undefined, "anon")]) {
+      await a.ask("authorize", { grant })
+      let current = jwt("ada")
+      const client = new RealtimeClient(`ws://${a.http}/realtime/v1`, {
+        transport: WebSocket, params: { apikey: "sb_publishable_x" }, timeout: patience, accessToken: async () => current,
+      })
+      t.after(() => client.disconnect())
+      await client.setAuth()
+      const channel = client.channel("room")
+      await new Promise(resolve => channel.subscribe(status => status === "SUBSCRIBED" && resolve()))
+      assert.equal(await channel.track({ name: "Ada" }), "ok")
+      assert.notEqual(await keysIn(a, "realtime:room"), "")
+      current = next
+      await client.setAuth()
+      await until(async () => await keysIn(a, "realtime:room") === "", "her leave")
+      await client.disconnect()
+    }
+})
+
 test("Supabase's anon key stays a guest's, whatever permissions the handlers give it", async t => {
   const grant = { topics: { room: ["read", "track"] } }
   for (const handlers of [{ authorize() {} }, { joins: () => ({ admit: ["read", "track"] }) }]) {
