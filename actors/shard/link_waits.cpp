@@ -15,8 +15,8 @@ bool link_waits::count_deliveries(const std::string& node, std::size_t receivers
   using action = cluster::delivery_windows::action;
   const auto todo = windows_.on_sent(node, receivers);
   if (todo == action::send_probe)
-    probe_(node, cluster::dispatch_link::longest_wait_for_room, [this, node](bool has_timed_out) {
-      windows_.on_probe_ended(node, has_timed_out);
+    probe_(node, cluster::dispatch_link::longest_wait_for_room, [this, node] {
+      windows_.on_probe_ended(node);
       if (const auto ended = for_probe_.extract(node)) waiters_ -= ended.mapped().size();
     });
   return todo == action::wait && waiters_ < max_waiters;
@@ -25,6 +25,15 @@ bool link_waits::count_deliveries(const std::string& node, std::size_t receivers
 void link_waits::await_deliveries(const std::string& node, cluster::waiter one) {
   ++waiters_;
   for_probe_[node].push_back(std::move(one));
+}
+
+void link_waits::before_step(const cluster::event& event) {
+  if (const auto* up = std::get_if<cluster::link_up>(&event))
+    windows_.on_link(std::string{up->node}, up->lacks_tracker);
+  if (const auto* update = std::get_if<cluster::link_update>(&event))
+    windows_.on_link(std::string{update->node}, update->lacks_tracker);
+  if (const auto* lost = std::get_if<cluster::link_down>(&event))
+    windows_.on_link_lost(std::string{lost->node});
 }
 
 void link_waits::await_replies(cluster::waiter one) {

@@ -26,8 +26,8 @@ public:
   static constexpr std::size_t max_waiters = 65'536;
 
   /// Calls `done` when that node has delivered the messages so far, or the timeout has passed.
-  using prober = std::function<void(const std::string& node, millis timeout,
-                                    std::function<void(bool has_timed_out)> done)>;
+  using prober =
+      std::function<void(const std::string& node, millis timeout, std::function<void()> done)>;
 
   link_waits(shard_services context, prober probe) : shard_(context), probe_(std::move(probe)) {}
 
@@ -37,8 +37,8 @@ public:
   /// must call `await_deliveries`.
   bool count_deliveries(const std::string& node, std::size_t receivers);
   void await_deliveries(const std::string& node, cluster::waiter);
-  /// Requires that the probes to that node have ended.
-  void link_lost(const std::string& node) { windows_.on_link_lost(node); }
+  /// Takes the events of the state machine. The probes on a lost link must have ended.
+  void before_step(const cluster::event&);
   /// Keeps the waiter until the peers have the replies that the endpoint was given so far.
   void await_replies(cluster::waiter);
   /// Ends the waits that the endpoint decides. The destructor ends all.

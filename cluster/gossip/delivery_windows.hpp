@@ -5,8 +5,8 @@
 // made those. A sender that has filled the next window waits for that answer. The node's other
 // input then waits behind two windows, and not behind the whole burst.
 //
-// A node that hangs must not slow down the receivers on the others. So nobody waits for a node
-// whose latest probe has timed out.
+// A probe that times out only lets the next window pass. A node that seems to hang may be slow, and
+// a few seconds without a limit would give it minutes of work.
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
@@ -32,17 +32,21 @@ public:
   action on_sent(const std::string& node, std::size_t receivers) {
     if (receivers <= arrival_pacer::few_receivers) return action::nothing;
     auto& to = nodes_[node];
+    if (to.lacks_tracker) return action::nothing;
     to.deliveries += receivers;
     if (to.deliveries < window) return action::nothing;
-    if (std::exchange(to.has_probe, true)) return to.is_silent ? action::nothing : action::wait;
+    if (std::exchange(to.has_probe, true)) return action::wait;
     to.deliveries = 0;
     return action::send_probe;
   }
-  void on_probe_ended(const std::string& node, bool has_timed_out) {
-    const auto found = nodes_.find(node);
-    if (found == nodes_.end()) return;
-    found->second.has_probe = false;
-    found->second.is_silent = has_timed_out;
+  /// Call it when the probe is answered, or has failed.
+  void on_probe_ended(const std::string& node) {
+    if (const auto found = nodes_.find(node); found != nodes_.end())
+      found->second.has_probe = false;
+  }
+  /// A drain keeps listing the actors of a tracker that has stopped, but nobody answers for it.
+  void on_link(const std::string& node, bool lacks_tracker) {
+    nodes_[node].lacks_tracker = lacks_tracker;
   }
   void on_link_lost(const std::string& node) { nodes_.erase(node); }
 
@@ -50,7 +54,7 @@ private:
   struct node_state {
     std::size_t deliveries = 0; ///< Since the latest probe.
     bool has_probe = false;
-    bool is_silent = false;
+    bool lacks_tracker = false;
   };
 
   std::map<std::string, node_state> nodes_;

@@ -97,15 +97,30 @@ TEST_CASE_METHOD(large_room, "a sender that awaits its broadcasts waits for thei
   CHECK(longest_lead < 600);
 }
 
-TEST_CASE_METHOD(large_room, "a node that hangs delays the broadcasts only once", "[large]") {
+TEST_CASE_METHOD(large_room, "a node that hangs slows the broadcasts down, but fails none",
+                 "[large]") {
   net.pause("b");
   broadcast_in_turn();
-  net.advance(3s);
-  CHECK(replies == lines);
+  net.advance(1s);
+  const auto at_first_wait = replies;
+  net.advance(2s);
+  CHECK(replies > at_first_wait);
+  CHECK(replies < lines);
   net.resume("b");
   net.advance(5s);
   CHECK(delivered == members * lines);
   CHECK(misordered == 0);
+}
+
+TEST_CASE_METHOD(large_room, "no broadcast waits for a node whose tracker has drained and stopped",
+                 "[large]") {
+  REQUIRE(b.drain(30s));
+  REQUIRE(b.stop());
+  net.advance(1s);
+  REQUIRE(a.count("room") == members);
+  broadcast_in_turn();
+  net.advance(1s);
+  CHECK(replies == lines);
 }
 
 } // namespace
