@@ -35,6 +35,7 @@ bool channel_presence::on_message(frame& f, const topic_access& access, instant 
 
 void channel_presence::untrack(const frame& f, actions& out) {
   shared_.tracks.forget(f.topic);
+  was_denied_ = false;
   drop_delayed_update(out);
   if (is_tracked()) out.push_back(stop_tracking{f.topic, std::exchange(tracked_key_, {})});
   reply(out, f, true, "{}");
@@ -43,7 +44,8 @@ void channel_presence::untrack(const frame& f, actions& out) {
 bool channel_presence::begin_track(const frame& f, std::variant<meta, std::string> read,
                                    const topic_access& access, instant now, actions& out) {
   shared_.tracks.forget(f.topic);
-  if (!access.require(access_to::track, f, out, reserved_key_)) return false;
+  was_denied_ = !access.require(access_to::track, f, out, reserved_key_);
+  if (was_denied_) return false;
   if (const auto* why = std::get_if<std::string>(&read)) {
     refuse(out, f, "bad_meta", refused::what::payload, *why);
     return false;
@@ -139,6 +141,10 @@ bool channel_presence::can_keep_key(const topic_access& access) const {
   const bool is_fixed =
       is_tracked() || origin_ == key_origin::chosen || shared_.tracks.contains(address_.topic);
   return !is_fixed || access.allows(access_to::use_key, key());
+}
+
+bool channel_presence::may_repeat_track(const topic_access& access) const {
+  return was_denied_ && access.allows(access_to::track, reserved_key_);
 }
 
 void channel_presence::adapt_key(const topic_access& access) {

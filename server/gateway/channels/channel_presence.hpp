@@ -53,6 +53,8 @@ public:
   // -- new tokens
   /// Returns false if the client may no longer use a key that it has chosen, or has tracked.
   bool can_keep_key(const topic_access&) const;
+  /// Returns true if the client's latest track was denied, and would now be allowed.
+  bool may_repeat_track(const topic_access&) const;
   /// Replaces a reserved key that the client may no longer use, as when a guest signs in.
   void adapt_key(const topic_access&);
   /// Schedules an update if the token's claims differ from those in the meta. Requires that no
@@ -84,6 +86,7 @@ private:
   /// client has replaced never does.
   unsigned unconfirmed_refreshes_ = 0;
   key_origin origin_;
+  bool was_denied_ = false;
   bool has_free_track_ = true; ///< The first track counts as part of the join.
 };
 

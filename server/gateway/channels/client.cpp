@@ -296,7 +296,7 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
   case verdict::keep_and_ask:
     x.on_readmitted();
     if (!x.has_permissions()) return close_for_good(at, departure::lost_permission, out);
-    return what == verdict::keep ? x.listen_if_allowed(out) : x.ask_joins(out);
+    return what == verdict::keep ? use_new_permissions(at, out) : x.ask_joins(out);
   case verdict::retry: {
     const bool has_grace = !x.presence().is_anonymous();
     rejoins_.on_failed_renewal(retry_of(x), !x.is_join_confirmed(), has_grace);
@@ -390,11 +390,11 @@ void client::sign_out(std::string_view why, actions& out) {
 std::string client::take_grant(grant given, bool may_switch, actions& out) {
   auto who = shared_.who.with_grant(std::move(given), random_key_);
   const auto& fresh = who.rights();
+  const auto &user = user_of(rights()), &next_user = user_of(fresh);
   if (!may_switch)
     for (const auto& [topic, x] : channels_)
-      if (!x.suits(who))
+      if (!x.suits(who) || (user && next_user && user != next_user && !x.presence().key().empty()))
         return "the token is for a different key than the one this connection uses: connect again";
-  const auto &user = user_of(rights()), &next_user = user_of(fresh);
   const bool other_user = may_switch && user && user != next_user;
   // Her channels must keep rejoining, as after `sign_out`, or they would miss her next sign-in.
   const bool signs_out = other_user && !next_user;
@@ -415,10 +415,17 @@ std::string client::take_grant(grant given, bool may_switch, actions& out) {
     } else {
       x.on_new_identity();
       if (asks_again && x.admission().on_new_claims()) x.ask_joins(out);
-      if (!shared_.setup.asks_joins) x.listen_if_allowed(out);
+      if (!shared_.setup.asks_joins) use_new_permissions(at, out);
     }
   }
   return {};
+}
+
+// A page of supabase-js tracks after each join, so only a rejoin makes it try again.
+void client::use_new_permissions(channel_map::iterator at, actions& out) {
+  if (!at->second.may_repeat_track()) return at->second.listen_if_allowed(out);
+  fail(at, "user_changed", "the new token allows the track that was denied: join again",
+       departure::other_user, out);
 }
 
 // -- queries

@@ -123,6 +123,7 @@ private:
                                      const std::string& key, instant joined_at) const;
   static expected_rejoins::channel retry_of(const client_channel&);
   void end_grace(const std::string& topic, const char* why, actions&);
+  void use_new_permissions(channel_map::iterator, actions&);
   void end_graces_of_user(actions&);
   /// Returns false, and replies, if the token or the settings in a join of realtime-js are rejected.
   bool accepts(const frame&, const realtime_join&, actions&);

@@ -61,6 +61,7 @@ public:
   /// Returns true if that identity may use the key of the presence.
   bool suits(const client_identity&) const noexcept;
   bool can_keep_key() const;
+  bool may_repeat_track() const { return presence_.may_repeat_track(access()); }
   void on_new_identity();
   /// The handler `joins` has admitted the channel again, possibly with other permissions.
   void on_readmitted() noexcept { events_.forget_sender(); }

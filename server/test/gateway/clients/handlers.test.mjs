@@ -24,9 +24,10 @@ async function tab(where, topic, params, authToken) {
   assert.ok((await x.reply).ok)
   return { ...x, socket }
 }
-function supabase(t, where, accessToken) {
+function supabase(t, where, given) {
+  const accessToken = async () => typeof given === "function" ? given() : given
   const client = new RealtimeClient(`ws://${where.http}/realtime/v1`, {
-    transport: WebSocket, params: { apikey: "sb_publishable_x" }, timeout: patience, accessToken: async () => accessToken,
+    transport: WebSocket, params: { apikey: "sb_publishable_x" }, timeout: patience, accessToken,
   })
   t.after(() => client.disconnect())
   return client.setAuth().then(() => client)
@@ -226,11 +227,7 @@ test("the presence of a grant without a subject leaves when another user signs i
     for (const next of [jwt("bob"), jwt(undefined, "anon")]) {
       await a.ask("authorize", { grant })
       let current = jwt("ada")
-      const client = new RealtimeClient(`ws://${a.http}/realtime/v1`, {
-        transport: WebSocket, params: { apikey: "sb_publishable_x" }, timeout: patience, accessToken: async () => current,
-      })
-      t.after(() => client.disconnect())
-      await client.setAuth()
+      const client = await supabase(t, a, () => current)
       const channel = client.channel("room")
       await new Promise(resolve => channel.subscribe(status => status === "SUBSCRIBED" && resolve()))
       assert.equal(await channel.track({ name: "Ada" }), "ok")
@@ -239,6 +236,31 @@ test("the presence of a grant without a subject leaves when another user signs i
       await client.setAuth()
       await until(async () => await keysIn(a, "realtime:room") === "", "her leave")
       await client.disconnect()
+    }
+})
+
+test("phoenix.js cannot pass the presence of grant::all() to another user", async t => {
+  const a = await embedded(t, { authorize() {} }, withTokens.slice(0, 2))
+  await a.ask("authorize", { grant: { everything: true } })
+  const { channel } = await tab(a, "room", {}, jwt("ada"))
+  assert.ok((await push(channel, "access_token", { access_token: jwt("ada", "staff") })).ok)
+  assert.ok(!(await push(channel, "access_token", { access_token: jwt("bob") })).ok)
+})
+
+test("a page whose track was denied is listed once a new token allows it", async t => {
+  const rules = [...withTokens, "--allow", "read on * for guests"]
+  for (const handlers of [{}, { joins: () => "pass" }])
+    for (let current of ["sb_publishable_x", jwt("ada")]) {
+      const a = await embedded(t, handlers, rules), results = []
+      const client = await supabase(t, a, () => current)
+      const channel = client.channel("room")
+      channel.subscribe(async status => status === "SUBSCRIBED" && results.push(await channel.track({})))
+      await until(() => results.length === 1, "the first track")
+      current = jwt("ada", "member")
+      await client.setAuth()
+      await until(() => results.length === 2, "the second track")
+      assert.deepEqual(results, ["error", "ok"])
+      assert.equal(await keysIn(a, "realtime:room"), "ada")
     }
 })
 
