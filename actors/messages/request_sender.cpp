@@ -38,7 +38,7 @@ public:
 private:
   void receive(caf::mailbox_element_ptr element) override {
     constexpr auto text = "the sender of a job, an ask or a diff is a placeholder that takes only "
-                          "the reply: put the caller's key into the request, and send to that key";
+                          "the reply: put what the caller must learn into that reply";
     if (element->mid.is_request())
       return compat::reject(*element, make_error(errc::not_delivered, text));
     notify({notice_level::warning, "message_lost", errc::not_delivered, node_, tracker_, text});
