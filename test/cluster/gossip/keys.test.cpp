@@ -263,6 +263,15 @@ TEST_CASE("open requests have a limit, and only the asked node can end one", "[k
   CHECK_FALSE(requests.wake_at());
 }
 
+TEST_CASE("probes beyond the limit on open requests make no room", "[keys]") {
+  claim_star star;
+  cluster::asks requests{star.nodes.at("a"), 1};
+  for (int topic = 0; requests.room("last") != 0; ++topic)
+    requests.reserve(std::to_string(topic), requests.room(std::to_string(topic)));
+  for (const auto* node : {"b", "c"}) requests.open_probe(node, 1s, [](auto, const auto&) {});
+  CHECK(requests.room("last") == 0);
+}
+
 TEST_CASE("a hung actor leaves room for the peers' requests to other actors", "[keys][large]") {
   claim_star star;
   star.step("a", cluster::op_track{"t", "hung", 1, meta{}.bytes()});
