@@ -5,6 +5,15 @@ add_test(NAME install COMMAND sh -c [[rm -rf "$0" && exec "$@" --prefix "$0"]] $
                               ${CMAKE_COMMAND} --install ${PROJECT_BINARY_DIR})
 set_tests_properties(install PROPERTIES FIXTURES_SETUP installed LABELS install)
 
+# The projects that these tests configure would keep a former CAF in their caches.
+if(NOT "${CAF_HEADERS}" STREQUAL "${INSTALL_TESTS_CAF}")
+  file(GLOB_RECURSE caches ${CMAKE_CURRENT_BINARY_DIR}/CMakeCache.txt)
+  foreach(cache IN LISTS caches)
+    file(REMOVE ${cache})
+  endforeach()
+  set(INSTALL_TESTS_CAF "${CAF_HEADERS}" CACHE INTERNAL "The CAF that the install tests have used")
+endif()
+
 # An older clang cannot compile the standard library that rollcall was built with.
 cmake_path(GET CMAKE_CXX_COMPILER PARENT_PATH compilers)
 find_program(CLANG NAMES clang++-22 clang++ PATHS ${compilers} NO_DEFAULT_PATH)
