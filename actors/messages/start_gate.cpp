@@ -32,13 +32,21 @@ void start_gate::hold(waiter operation) {
   operation(result);
 }
 
+void start_gate::hold_again(waiter operation) {
+  std::unique_lock lock{mutex_};
+  if (!drained_) return held_again_.push_back(std::move(operation));
+  const auto result = *result_;
+  lock.unlock();
+  operation(result);
+}
+
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a waiter may destroy the original
 void start_gate::finish(caf::error result) {
   std::unique_lock lock{mutex_};
   if (result_) return;
   result_ = result;
-  while (!held_.empty()) {
-    auto batch = std::exchange(held_, {});
+  while (!held_again_.empty() || !held_.empty()) {
+    auto batch = std::exchange(held_again_.empty() ? held_ : held_again_, {});
     lock.unlock();
     for (auto& next : batch) std::exchange(next, nullptr)(result);
     lock.lock();

@@ -32,6 +32,9 @@ public:
   /// Calls the operation when the result is known, which may be now. Operations are called in
   /// order. If `max_held` are waiting, this one gets `limit_reached` at once.
   void hold(waiter operation);
+  /// Is like `hold`, for an operation that has passed the gate before a restart. It precedes those
+  /// that have not, and is never rejected.
+  void hold_again(waiter operation);
   /// Calls the waiter after the held operations, when the gate has opened or the start has failed.
   void wait(waiter);
   /// Sets the result, and calls the operations and the waiters. Only the first result counts.
@@ -44,6 +47,7 @@ private:
   mutable std::mutex mutex_;
   std::optional<caf::error> result_;
   bool drained_ = false; ///< `finish` has called the last operation
+  std::vector<waiter> held_again_;
   std::vector<waiter> held_;
   std::vector<waiter> waiters_;
 };

@@ -24,6 +24,17 @@ void shard_directory::hold_requests(std::size_t shard, const caf::actor_addr& wh
   if (ended_.load() == errc::none && read(shard, is_current)) slots_[shard].start.restart();
 }
 
+void shard_directory::with_successor(
+    std::size_t shard, const caf::actor_addr& former,
+    std::move_only_function<void(const expected<inner_shard>&)> send) {
+  hold_requests(shard, former); // An actor drops messages even before its `on_exit`.
+  if (const auto why = ended_.load(); why != errc::none) return send(make_error(why));
+  slots_[shard].start.hold_again(
+      [this, shard, held = std::move(send)](const caf::error& /*none*/) mutable {
+        held(find_shard(shard));
+      });
+}
+
 expected<inner_shard> shard_directory::find_shard(std::size_t shard) const {
   auto found = handle(shard);
   if (!found) return make_error(found.error());

@@ -12,6 +12,7 @@
 #include <atomic>
 #include <cstddef>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -48,6 +49,10 @@ public:
           held(refusal ? refusal : find_shard(shard));
         });
   }
+  /// `former` has dropped a call, so it is exiting. Calls `send` with its successor, ahead of the
+  /// requests that wait for it, or with an error if the tracker has ended.
+  void with_successor(std::size_t shard, const caf::actor_addr& former,
+                      std::move_only_function<void(const expected<inner_shard>&)> send);
   /// Returns the handle of the shard, or why it does not run.
   std::expected<inner_shard, errc> handle(std::size_t shard) const;
   /// Returns a shard that runs; 0 if there is none.

@@ -65,9 +65,14 @@ std::shared_ptr<call_result<Reply>> tracker_request::result_for(reply_to<Reply> 
 
 template <class Reply, class Message>
 void tracker_request::ask(std::size_t shard, Message message, reply_to<Reply> reply) const {
+  bool is_follow = false; // Its caller gets no reply, and so cannot repeat it in time.
+  if constexpr (std::is_same_v<Message, add_subscription>)
+    is_follow = message.claim->follower != nullptr;
   auto operation = make_shard_call(origin_, std::move(message), result_for(std::move(reply)));
   if (only_handle_)
     call_shard(only_handle_, std::move(operation));
+  else if (is_follow)
+    call_shard_or_successor(home_, shard, std::move(operation));
   else
     call_shard(*home_, shard, std::move(operation));
 }

@@ -2,6 +2,31 @@
 
 namespace rollcall::actors {
 
+namespace {
+
+/// A call that goes to one actor of a shard after another, until one of them begins it.
+struct lasting_call {
+  std::shared_ptr<tracker_state> home;
+  std::size_t number;
+  shard_call operation;
+  caf::actor_addr receiver{};
+
+  void operator()(const expected<inner_shard>& to) {
+    if (!to) return operation.run(to.error());
+    receiver = to->address();
+    const auto kind = operation.kind;
+    call_shard(*to, {shared_reply{std::move(*this)}, kind});
+  }
+  void deliver(const expected<shard*>& inside) const { operation.run(inside); }
+  void fail() {
+    const auto tracker = home; // The call may end before this function returns.
+    const auto former = receiver;
+    tracker->shards().with_successor(number, former, std::move(*this));
+  }
+};
+
+} // namespace
+
 call_origin origin_of_call(const tracker_state& home, std::uint64_t sender) {
   // Only a starting shard holds calls. After the tracker's end, the system may be gone.
   const bool needs_author =
@@ -24,6 +49,11 @@ void call_shard(const tracker_state& shards, std::size_t number, shard_call oper
         if (!to) return held.run(to.error());
         call_shard(*to, std::move(held));
       });
+}
+
+void call_shard_or_successor(const std::shared_ptr<tracker_state>& home, std::size_t number,
+                             shard_call operation) {
+  home->shards().with_shard(number, lasting_call{home, number, std::move(operation)});
 }
 
 void send_after_start(tracker_state& where, std::size_t number, shard_call&& operation) {

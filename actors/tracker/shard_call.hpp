@@ -55,6 +55,8 @@ shard_call make_shard_call(call_origin from, Message&& operation,
 
 void call_shard(const inner_shard& receiver, shard_call);
 void call_shard(const tracker_state& shards, std::size_t number, shard_call);
+/// If the shard exits before it has begun the call, its successor gets it ahead of all later calls.
+void call_shard_or_successor(const std::shared_ptr<tracker_state>&, std::size_t number, shard_call);
 /// Sends the call once the shards have started. Any shard may reject a lease with a wrong number.
 void send_after_start(tracker_state& where, std::size_t number, shard_call&&);
 

@@ -52,3 +52,18 @@ TEST_CASE("a start gate that is restarted while it releases operations holds the
   CHECK(is_released);
   CHECK(gate.is_open());
 }
+
+TEST_CASE("a start gate releases the operations that it holds again first, and in order") {
+  start_gate gate;
+  std::string calls;
+  const auto note = [&](char name) {
+    return [&, name](const caf::error& /*none*/) { calls += name; };
+  };
+  gate.hold(note('c'));
+  gate.hold_again(note('a'));
+  gate.hold_again(note('b'));
+  CHECK(calls.empty());
+  gate.finish({});
+  gate.hold_again(note('d'));
+  CHECK(calls == "abcd");
+}

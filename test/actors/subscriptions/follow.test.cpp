@@ -97,13 +97,80 @@ TEST_CASE_METHOD(follower_world, "follow: a restart reports what the old shard c
   CHECK(next() == "-ada:moved -bob:ended! +ada +new!");
 }
 
-TEST_CASE_METHOD(follower_world, "follow: it subscribes again if a crash has lost its request") {
+TEST_CASE_METHOD(follower_world, "follow: it keeps its place if a crash has lost its request") {
+  auto busy = stall(lobby.shard(0));
+  crash_later(lobby.shard(0));
+  const auto track_after_restart = [&] {
+    busy = nullptr;
+    REQUIRE(eventually([this] { return static_cast<bool>(lobby.track(ada, "room", "ada")); }));
+  };
+  SECTION("ahead of the calls that follow the restart") {
+    follow_room();
+    track_after_restart();
+    CHECK(next(2) == "empty, +ada!");
+    CHECK(feed.active());
+  }
+  SECTION("ahead of the calls that already wait for the restart") {
+    // The shard drops its calls in order. From the first lost follow on, new calls wait.
+    const puppet other{system.get()};
+    other.run([&] { follow(other.self, lobby, rollcall::on_topic("hall")); });
+    const auto track = [this](void*) {
+      static_cast<void>(lobby.async(rollcall::track_msg{ada.address(), "room", "ada"}));
+    };
+    rollcall::actors::post(caf::actor_cast<caf::actor>(lobby.shard(0)),
+                           [when_dropped = std::shared_ptr<void>{nullptr, track}] {});
+    follow_room();
+    busy = nullptr;
+    CHECK(next(2) == "empty, +ada!");
+  }
+  SECTION("unless it was cancelled") {
+    follow_room();
+    feed.cancel();
+    track_after_restart();
+    CHECK(lobby.stats()->subscriptions == 0);
+    CHECK(next(0).empty());
+  }
+}
+
+TEST_CASE("follow: the crash of one shard does not repeat the first diffs of the others") {
+  test_system system;
+  const auto lobby = system.started({.pool_size = 3});
+  puppet watcher{system.get()};
+  auto busy = stall(lobby.shard(1));
+  crash_later(lobby.shard(1));
+  watcher.run([&] { follow(watcher.self, lobby, rollcall::on_prefix("room:")); });
+  busy = nullptr;
+  CHECK(watcher.next(3) == "empty, empty, empty");
+  CHECK(lobby.stats()->subscriptions == 3);
+  CHECK(watcher.next(0).empty());
+}
+
+TEST_CASE_METHOD(follower_world, "follow: a lost request does not outlast its tracker") {
   auto busy = stall(lobby.shard(0));
   crash_later(lobby.shard(0));
   follow_room();
+  auto stopped = lobby.async(rollcall::stop_msg{});
   busy = nullptr;
-  CHECK(next() == "empty");
-  CHECK(feed.active());
+  stopped.wait();
+  CHECK(watcher.next().ends_with("exit shutting_down"));
+  CHECK_FALSE(feed.active());
+}
+
+TEST_CASE("follow: a lost request ends with a tracker whose shard cannot restart") {
+  std::atomic<int> starts{0};
+  test_system system;
+  const auto init = [&starts](const auto& /*context*/) {
+    return ++starts == 1 ? rollcall::init_result::ok() : rollcall::init_result::stop({});
+  };
+  const auto lobby = system.started({}, scripted_handler({.init = init}));
+  puppet watcher{system.get()};
+  rollcall::subscription feed;
+  auto busy = stall(lobby.shard(0));
+  crash_later(lobby.shard(0));
+  watcher.run([&] { feed = follow(watcher.self, lobby, rollcall::on_topic("room")); });
+  busy = nullptr;
+  CHECK(watcher.next() == "exit too_many_restarts");
+  CHECK(eventually([&] { return !feed.active(); }));
 }
 
 TEST_CASE_METHOD(follower_world, "follow: the exit of the tracker ends all but a cancelled one") {

@@ -13,7 +13,6 @@ struct evidence {
   std::mutex of_handler;
   std::atomic<std::size_t> requests{0}, responses{0}, changes{0}, senders{0};
   std::atomic<std::size_t> misordered{0}, before_diff{0}, in_caller{0}, in_worker{0};
-  std::atomic<std::size_t> kills_begun{0}, kills_sent{0};
 };
 
 class rough_sender {
@@ -27,23 +26,15 @@ public:
     system.spawn([lobby, &seen, seed](witness<>* self) {
       self->on_response = [&seen] { ++seen.responses; };
       compat::set_exit_handler(self, [](const caf::exit_msg& /*tracker_has_stopped*/) {});
+      follow(self, lobby, on_topic("room"));
       const auto state = std::make_shared<rough_sender>(self, lobby, seen, seed);
-      state->follow_room();
       state->send_burst();
       return caf::behavior{[state](const diff_msg& news) { state->apply(*news.changes); }};
     });
   }
 
 private:
-  /// A request that is sent together with a kill may be lost. `follow` then repeats it later.
-  void follow_room() {
-    const std::size_t earlier_kills = seen_.kills_sent;
-    follow(self_, lobby_, on_topic("room"));
-    may_lack_first_diff_ = seen_.kills_begun != earlier_kills;
-  }
-
   void apply(const diff& changes) {
-    may_lack_first_diff_ = false;
     for (const auto& topic : changes)
       for (const auto& one : topic.joins)
         if (one.key == key_) told_.insert(one.ref);
@@ -84,7 +75,7 @@ private:
         .then(
             [this, number = ++sent_](const reply_of<Message>& reply) {
               if (std::exchange(latest_, number) > number) ++seen_.misordered;
-              if (!told_.contains(reply.ref) && !may_lack_first_diff_) ++seen_.before_diff;
+              if (!told_.contains(reply.ref)) ++seen_.before_diff;
               ++seen_.changes;
               go_on();
             },
@@ -109,7 +100,6 @@ private:
   std::mt19937 random_;
   std::string key_ = std::to_string(self_->id());
   std::set<ref> told_;
-  bool may_lack_first_diff_ = false;
   int sent_ = 0, answered_ = 0, latest_ = 0;
 };
 
@@ -137,9 +127,7 @@ TEST_CASE("each call of rough senders gets one reply, in order, and after its di
       CAPTURE(stage);
       CHECK(eventually([&] { return seen.changes >= wanted; }));
       CHECK(eventually([&] { return (seen.in_worker != 0) == (workers != 1); }));
-      ++seen.kills_begun;
       caf::anon_send_exit(lobby.shard_for("room"), caf::exit_reason::kill);
-      ++seen.kills_sent;
     }
     CHECK(lobby.stop());
     CHECK(eventually([&] { return seen.senders == 0; }));
