@@ -10,9 +10,11 @@ caf::error start_gate::failure() const {
   return result_.value_or(caf::error{});
 }
 
-void start_gate::wait(waiter next) {
+void start_gate::wait(waiter next) { queue_or_call(waiters_, std::move(next)); }
+
+void start_gate::queue_or_call(std::vector<waiter>& queue, waiter next) {
   std::unique_lock lock{mutex_};
-  if (!drained_) return waiters_.push_back(std::move(next));
+  if (!drained_) return queue.push_back(std::move(next));
   const auto result = *result_;
   lock.unlock();
   next(result);
@@ -32,13 +34,7 @@ void start_gate::hold(waiter operation) {
   operation(result);
 }
 
-void start_gate::hold_again(waiter operation) {
-  std::unique_lock lock{mutex_};
-  if (!drained_) return held_again_.push_back(std::move(operation));
-  const auto result = *result_;
-  lock.unlock();
-  operation(result);
-}
+void start_gate::hold_again(waiter operation) { queue_or_call(held_again_, std::move(operation)); }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a waiter may destroy the original
 void start_gate::finish(caf::error result) {

@@ -43,6 +43,8 @@ public:
   void restart();
 
 private:
+  void queue_or_call(std::vector<waiter>& queue, waiter);
+
   std::atomic<bool> open_{false};
   mutable std::mutex mutex_;
   std::optional<caf::error> result_;
