@@ -152,7 +152,7 @@ TEST_CASE_METHOD(follower_world, "follow: a lost request does not outlast its tr
   auto stopped = lobby.async(rollcall::stop_msg{});
   busy = nullptr;
   stopped.wait();
-  CHECK(watcher.next().ends_with("exit shutting_down"));
+  CHECK(watcher.next() == "exit shutting_down");
   CHECK_FALSE(feed.active());
 }
 
@@ -171,6 +171,26 @@ TEST_CASE("follow: a lost request ends with a tracker whose shard cannot restart
   busy = nullptr;
   CHECK(watcher.next() == "exit too_many_restarts");
   CHECK(eventually([&] { return !feed.active(); }));
+}
+
+TEST_CASE("follow: it subscribes again if too many calls wait for a restart") {
+  std::atomic<int> starts{0};
+  std::atomic<bool> may_start{false};
+  test_system system;
+  const auto init = [&](const auto& /*context*/) {
+    if (++starts != 1) eventually([&] { return may_start.load(); });
+    return rollcall::init_result::ok();
+  };
+  const auto lobby = system.started({}, scripted_handler({.init = init}));
+  puppet watcher{system.get()};
+  crash_later(lobby.shard(0));
+  REQUIRE(eventually([&] { return starts == 2; }));
+  for (std::size_t n = 0; n != rollcall::actors::start_gate::max_held; ++n)
+    rollcall::compat::anon_send(lobby.as_actor(), rollcall::count_msg{"room"});
+  CHECK(code(lobby.async(rollcall::count_msg{"room"}).get()) == errc::limit_reached);
+  watcher.run([&] { follow(watcher.self, lobby, rollcall::on_topic("room")); });
+  may_start = true;
+  CHECK(watcher.next() == "empty");
 }
 
 TEST_CASE_METHOD(follower_world, "follow: the exit of the tracker ends all but a cancelled one") {
